@@ -8,7 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { freePort } from '@circlet/testing/free-port';
 import { naming } from '@circlet/testing/matchers';
-import { WebSocket } from 'undici';
 import { expect, it } from 'vitest';
 import { until } from './support/deadline.ts';
 import { type Place, temporaryPlace } from './support/place.ts';

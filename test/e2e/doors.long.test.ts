@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Flag, optionKey } from '@circlet/common';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Command, parseOptions, parserOf } from '../../apps/coordinator/src/cli/command.ts';
 import { command as launch } from '../../apps/coordinator/src/cli/commands/launch.ts';
@@ -57,9 +57,9 @@ function wordsOf(flag: Flag): fc.Arbitrary<string[]> {
 }
 
 /** Draws command lines that each have all of these flags, in any order. */
-function linesOf(flags: readonly Flag[], count: number): string[][] {
+async function linesOf(flags: readonly Flag[], count: number): Promise<string[][]> {
   const line = fc.tuple(...flags.map(wordsOf)).chain((all) => fc.shuffledSubarray(all, { minLength: all.length }));
-  return fc.sample(line, count).map((all) => all.flat());
+  return (await fc.sample(line, { numRuns: count })).map((all) => all.flat());
 }
 
 const without = ({ flags }: Command<never>, names: readonly string[]): Flag[] =>
@@ -80,7 +80,7 @@ describe.each([
 ])('every flag of %s', (name, command) => {
   it('arrives through nx run', async () => {
     using place = temporaryPlace();
-    for (const line of linesOf(command.flags, 3)) {
+    for (const line of await linesOf(command.flags, 3)) {
       const [started, ...words] = await arrived(place.path, (env) =>
         start(NX, ['run', `coordinator:${name}`, ...line], { cwd: workspace, env: { ...withoutOuterNx(), ...env } }),
       );
@@ -91,7 +91,7 @@ describe.each([
   it('arrives on --hosts', async () => {
     using place = temporaryPlace();
     const excluded = ['hosts', 'hostfile', 'standalone', 'nodes', 'node-rank', 'check', 'runs'];
-    for (const drawn of linesOf(without(command, name === 'train' ? [...excluded, 'resume'] : excluded), 3)) {
+    for (const drawn of await linesOf(without(command, name === 'train' ? [...excluded, 'resume'] : excluded), 3)) {
       const line = [...drawn, '--hosts', 'a'];
       const [started, ...words] = await arrived(place.path, (env) =>
         circlet([name, ...line], { cwd: place.path, env: { ...env, PATH: withLocalSsh(place) } }),
@@ -100,11 +100,13 @@ describe.each([
     }
   });
 
-  it('is repeated in the resume command, unless the run keeps it', () => {
+  it('is repeated in the resume command, unless the run keeps it', async () => {
     const replaced = ['resume', 'run-dir', 'plugin', 'check', 'allow-changed-images'];
     const keptWithoutOverride = ['recipe', 'batch-size', 'faces', 'detector', 'mode', 'minutes'];
     for (const flag of without(command, [...replaced, ...keptWithoutOverride])) {
-      const lines = linesOf([flag], 20).map((line) => (flag.name === 'more-data' ? ['--data=a', ...line] : line));
+      const lines = (await linesOf([flag], 20)).map((line) =>
+        flag.name === 'more-data' ? ['--data=a', ...line] : line,
+      );
       const printed = lines.map((line) => {
         const parser = parserOf(name, command);
         parseOptions(parser, command, line);

@@ -13,8 +13,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '../..');
-/** Later versions need Node 22. */
-const VERSION = '9.6.1';
+const VERSION = '10.3.0';
 const STRYKER = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), `circlet/stryker-${VERSION}`);
 const PROGRAM = join(STRYKER, 'node_modules/@stryker-mutator/core/bin/stryker.js');
 const RUNNER = join(STRYKER, 'node_modules/@stryker-mutator/vitest-runner/dist/src/index.js');

@@ -98,10 +98,10 @@ function seededFastCheck(seed: number): Plugin {
     resolveId: (id) => (id === 'fast-check' ? seeded : undefined),
     load(id) {
       if (id !== seeded) return undefined;
-      return `import { createRequire } from 'node:module';
-        const fc = createRequire(${JSON.stringify(import.meta.url)})(${JSON.stringify(createRequire(import.meta.url).resolve('fast-check'))});
-        fc.configureGlobal({ seed: ${seed} });
-        export default fc;`;
+      const file = JSON.stringify(import.meta.resolve('fast-check'));
+      return `import { configureGlobal } from ${file};
+        configureGlobal({ seed: ${seed} });
+        export * from ${file};`;
     },
   };
 }

@@ -1,6 +1,6 @@
 import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
 import { firstInTest } from '@circlet/testing/cases';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { overriddenRecipe, readRecipe, recipeText } from '../src/cluster/settings/effective-recipe.ts';
 import { microBatchesFor } from '../src/cluster/settings/micro-batches.ts';
@@ -117,9 +117,9 @@ it('counts the images of the busiest GPU', () => {
   );
 });
 
-it('names only batch sizes that the recipe accepts and that divide among the workers', () => {
+it('names only batch sizes that the recipe accepts and that divide among the workers', async () => {
   const names = fc.constantFrom('face-r100', 'emoji-quickstart');
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.integer({ min: 1, max: 16 }), fc.constantFrom(2, 8), (name, numWorkers, size) => {
       const warningFor = (batchSize?: number): string | null => {
         const recipe = recipeOf(name, batchSize, [`batch.shardSize=${size}`]);

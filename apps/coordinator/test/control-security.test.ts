@@ -10,7 +10,7 @@ import {
   type SecurityMode,
   type StrangerReason,
 } from '@circlet/security';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Dealer } from 'zeromq';
 import { controlServer } from '../src/cluster/job/control-server.ts';
@@ -157,7 +157,7 @@ describe('a plain coordinator', () => {
   it('survives and counts malformed input, and receives the next message', async () => {
     await using job = await coordinator('plain');
     using stranger = dealer(job.address, null);
-    const messages = fc.sample(
+    const messages = await fc.sample(
       fc.oneof(
         fc.uint8Array({ maxLength: 200 }).map((bytes) => [bytes]),
         fc.array(fc.uint8Array({ maxLength: 50 }), { minLength: 2, maxLength: 6 }),

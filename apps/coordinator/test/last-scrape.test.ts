@@ -1,5 +1,5 @@
 import { numRunsInTest } from '@circlet/testing/cases';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { allScrapedByMs } from '../src/cluster/telemetry/last-scrape.ts';
 
@@ -23,8 +23,8 @@ const server = fc
   .tuple(fc.constantFrom(10, 15, 30, 60), fc.nat(19))
   .map(([seconds, at]) => scrapesOf(seconds, at / 20));
 
-it('waits until both servers behind one address have scraped, whatever their intervals and offsets', () => {
-  fc.assert(
+it('waits until both servers behind one address have scraped, whatever their intervals and offsets', async () => {
+  await fc.assert(
     fc.property(server, server, fc.integer({ min: 61_000, max: 400_000 }), (first, second, endedAtMs) => {
       const exitAtMs = exitMs([...first, ...second], endedAtMs);
       for (const timesMs of [first, second])

@@ -1,5 +1,5 @@
 import { ok } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Decision, MembershipEvent, MembershipState, MemberState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
@@ -78,7 +78,7 @@ function nextWords({ phase, step: at, prepared }: MembershipState, member: Membe
   return phase === 'running' ? `settled ${id} ${at}` : `available ${id} at=${at} {"hasState":${hasTrained}}`;
 }
 
-it('keeps its invariants under every kind of event and message, and never waits for ever', () => {
+it('keeps its invariants under every kind of event and message, and never waits for ever', async () => {
   const seen = new Set<string>();
   const checkedStep = (state: MembershipState, event: MembershipEvent): Decision => {
     const decision = step(state, event);
@@ -95,7 +95,7 @@ it('keeps its invariants under every kind of event and message, and never waits 
   const twice = new ScenarioRun(checkedStep);
   for (const command of `${SECOND_GROWTH}; ${FORMER_WRITER}`.split('; ')) twice.play(command);
   const moves = fc.array(fc.noBias(fc.nat(1_000_000)), { maxLength: 80, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...STARTS), moves, fc.context(), (start, numbers, scenario) => {
       const run = new ScenarioRun(checkedStep);
       const play = (command: string): void => {

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
@@ -41,8 +41,8 @@ describe('step', () => {
     expect(state.ended?.outcome).toMatchObject({ finished: { modelPath: 'a', model: { verification } } });
   });
 
-  it('gives every rank from 0 exactly once, by slot', () => {
-    fc.assert(
+  it('gives every rank from 0 exactly once, by slot', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 5 }), (slots) => {
         let state = initialState(settingsOf(5));
         const names = slots.map((slot) => `w${slot}@${slot}`);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hostsOf, inputRemedy, networkNote, networkRemedy } from '../src/cluster/health/step-time/remedies.ts';
 import { type RankStep, splitStep } from '../src/cluster/health/step-time/split-steps.ts';
@@ -108,9 +108,9 @@ describe('the account of a step', () => {
     expect(splitStep(ranks)).toEqual({ ...NO_STEP_TIME, steps: 1, computing: 1, ...added });
   });
 
-  it('adds up to the step, and its percentages to 100', () => {
+  it('adds up to the step, and its percentages to 100', async () => {
     const seconds = fc.integer({ min: 1, max: 999 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(seconds, seconds), { minLength: 2 }), seconds, (ranks, network) => {
         const [first, ...others] = measured(ranks, network) as [RankStep];
         const time = splitStep([first, ...others]);
@@ -382,9 +382,9 @@ describe('the straggler', () => {
     expect(stragglerOf({ loading: 2.8 }, { loading: 2.8 }, starved, starved)?.who).toBe('host b');
   });
 
-  it('is no worker that only has more images', () => {
+  it('is no worker that only has more images', async () => {
     const shares = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(shares, fc.nat(5), fc.constantFrom(1, 4 / 3), (counts, overhead, repeated) => {
         const ranks = counts.map((count) => ({
           images: 32 * count,

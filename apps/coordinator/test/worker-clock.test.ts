@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ClockReading, MAX_DRIFT, workerClock } from '../src/cluster/telemetry/timeline/worker-clock.ts';
 
@@ -46,8 +46,8 @@ function simulate(behindMs: number, exchanges: readonly Exchange[]) {
 }
 
 describe('a worker’s clock', () => {
-  it('stays within its stated uncertainty for any network delays', () => {
-    fc.assert(
+  it('stays within its stated uncertainty for any network delays', async () => {
+    await fc.assert(
       fc.property(
         fc.double({ min: -1e7, max: 1e7, noNaN: true }),
         fc.array(exchange, { minLength: 1, maxLength: 30 }),
@@ -82,8 +82,8 @@ describe('a worker’s clock', () => {
     expect(later?.toCoordinatorMs(50_000)).toBe(50_102.5);
   });
 
-  it('is monotonic, apart from drift', () => {
-    fc.assert(
+  it('is monotonic, apart from drift', async () => {
+    await fc.assert(
       fc.property(fc.array(exchange, { minLength: 2, maxLength: 30 }), (exchanges) => {
         const { readings, endMs } = simulate(0, exchanges);
         const clock = workerClock(readings);

@@ -9,7 +9,7 @@ import { batchOf } from '@circlet/testing/images';
 import { testRuntime } from '@circlet/testing/runtime';
 import { createTrainer, readCheckpoint, type Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { generationWork } from '../src/elastic/generation-work.ts';
 import type { Participant } from '../src/elastic/participant.ts';
@@ -164,7 +164,7 @@ it.each([
       fault: fc.option(fc.record({ rank: fc.nat(4), after: fc.nat(8) }), { nil: undefined, freq: 2 }),
     });
     const seen = new Set<string>();
-    const walk = fc.asyncProperty(fc.array(fc.noBias(change), { minLength: 4, maxLength: 4 }), async (changes) => {
+    const walk = fc.property(fc.array(fc.noBias(change), { minLength: 4, maxLength: 4 }), async (changes) => {
       let holders = [await firstWorker()];
       const expected = await wholeState(holders);
       for (const { size, leavers, fault } of [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   initialMembership,
@@ -125,7 +125,7 @@ describe("the worker's membership state machine", () => {
     expect(effects.slice(-3)).toEqual(['form', 'closeGroup', 'reportAvailable 1']);
   });
 
-  it('never reports itself available twice for a generation, and never returns to an earlier one', () => {
+  it('never reports itself available twice for a generation, and never returns to an earlier one', async () => {
     const generation = fc.nat(4);
     const events: fc.Arbitrary<MembershipEvent> = fc.oneof(
       generation.map(record),
@@ -140,7 +140,7 @@ describe("the worker's membership state machine", () => {
         finished,
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(events, { maxLength: 60 }), (sequence) => {
         const { effects } = told([{ kind: 'built' }, ...sequence]);
         const reported = effects

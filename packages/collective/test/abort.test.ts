@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FRAME } from '@circlet/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import { Pull } from 'zeromq';
 import { memoryGroups } from '../src/index.ts';
@@ -17,7 +17,7 @@ it('an aborted all-reduce no longer writes to the buffer that it has given back'
     algorithm: fc.constantFrom('ring', 'halving-doubling', 'two-level'),
     numWaits: fc.integer({ min: 1, max: 60 }),
   });
-  const property = fc.asyncProperty(cases, async ({ size, algorithm, numWaits }) => {
+  const property = fc.property(cases, async ({ size, algorithm, numWaits }) => {
     const onWait = () => void (--numWaits === 0 && groups.forEach((group) => group.abort('a worker was lost')));
     const groups = memoryGroups(size, { generation: 1, algorithm, hosts: inPairs(size), chunkBytes: 16, onWait });
     const reused = groups.map(async (group) => {

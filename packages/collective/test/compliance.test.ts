@@ -1,5 +1,5 @@
 import { numRunsInTest } from '@circlet/testing/cases';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ALGORITHMS } from '../src/all-reduce/algorithm.ts';
 import { QUICK_ALGORITHMS, sumOver, testCompliance, value } from './support/compliance.ts';
@@ -10,7 +10,7 @@ describe.each(QUICK_ALGORITHMS)('%s', testCompliance);
 describe('any all-reduce', () => {
   it('equals a plain sum for random algorithms, world sizes, lengths, chunk sizes and tensor splits, without leaks', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...ALGORITHMS),
         fc.integer({ min: 1, max: 17 }),
         fc.nat(200),
@@ -40,7 +40,7 @@ describe('any all-reduce', () => {
 
   it('gives all ranks the same bits, whatever the hosts, in both wire types', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...ALGORITHMS),
         fc.constantFrom('fp32' as const, 'bf16' as const),
         fc.array(fc.nat(3), { minLength: 2, maxLength: 12 }),

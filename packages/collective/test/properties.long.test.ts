@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AllReduceOptions, type Group, memoryGroups } from '../src/index.ts';
 import { bitsOf, onAllRanks, transports } from './support/groups.ts';
@@ -64,18 +64,10 @@ async function mustAllReduce(
 describe('over 1 to 17 ranks', () => {
   it('all-reduce is the sum or mean, with the same bits on all ranks, in both wire types', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        ranks,
-        length,
-        places,
-        chunkBytes,
-        wire,
-        operation,
-        async (size, total, cuts, bytes, type, what) => {
-          const groups = memoryGroups(size, { generation: 1, chunkBytes: bytes });
-          await mustAllReduce(groups, total, cuts, { wire: type, operation: what });
-        },
-      ),
+      fc.property(ranks, length, places, chunkBytes, wire, operation, async (size, total, cuts, bytes, type, what) => {
+        const groups = memoryGroups(size, { generation: 1, chunkBytes: bytes });
+        await mustAllReduce(groups, total, cuts, { wire: type, operation: what });
+      }),
       { numRuns: 80 },
     );
   });
@@ -83,7 +75,7 @@ describe('over 1 to 17 ranks', () => {
   it('all-gather, reduce-scatter and broadcast give every rank the right result, even with empty segments', async () => {
     const parts = ranks.chain((size) => fc.array(fc.nat(40), { minLength: size, maxLength: size }));
     await fc.assert(
-      fc.asyncProperty(parts, chunkBytes, fc.nat(), async (counts, bytes, anyRoot) => {
+      fc.property(parts, chunkBytes, fc.nat(), async (counts, bytes, anyRoot) => {
         const size = counts.length;
         const total = counts.reduce((sum, count) => sum + count, 0);
         const begin = ranksOf(size).map((rank) => counts.slice(0, rank).reduce((sum, count) => sum + count, 0));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultReducer, scalarReducer } from '../src/index.ts';
 
@@ -76,12 +76,12 @@ describe('the reducer in WebAssembly SIMD', () => {
     }
   });
 
-  const sameOfEach = (check: (bits: readonly number[], others: readonly number[], before: number) => void): void => {
+  const sameOfEach = async (check: (bits: readonly number[], others: readonly number[], before: number) => void) => {
     const property = fc.property(words, words, gap, (bits, more, before) => {
       const others = bits.map((_, index) => more[index % more.length] as number);
       check(bits, others, before);
     });
-    fc.assert(property, { numRuns: 400 });
+    await fc.assert(property, { numRuns: 400 });
     const all = [
       ...specialWords,
       ...specialWords.map((bits) => (bits | 0x80000000) >>> 0),
@@ -92,8 +92,8 @@ describe('the reducer in WebAssembly SIMD', () => {
     check(long(all), long([...all].reverse()), 1);
   };
 
-  it('packs any bits as plain JavaScript does, touching nothing around them', () => {
-    sameOfEach((bits, _others, before) => {
+  it('packs any bits as plain JavaScript does, touching nothing around them', async () => {
+    await sameOfEach((bits, _others, before) => {
       const { all, floats } = valuesOf(bits, before);
       const [ours, theirs] = [packedOf(bits, before), packedOf(bits, before)];
       simd.pack(ours.packed, floats);
@@ -103,8 +103,8 @@ describe('the reducer in WebAssembly SIMD', () => {
     });
   });
 
-  it('packs in place as well', () => {
-    sameOfEach((bits, _others, before) => {
+  it('packs in place as well', async () => {
+    await sameOfEach((bits, _others, before) => {
       const apart = packedOf(bits, 0).packed;
       scalarReducer.pack(apart, valuesOf(bits, 0).floats);
       for (const reducer of [simd, scalarReducer]) {
@@ -115,8 +115,8 @@ describe('the reducer in WebAssembly SIMD', () => {
     });
   });
 
-  it('unpacks and rounds any bits as plain JavaScript does', () => {
-    sameOfEach((bits, others, before) => {
+  it('unpacks and rounds any bits as plain JavaScript does', async () => {
+    await sameOfEach((bits, others, before) => {
       const [ours, theirs] = [valuesOf(bits, before), valuesOf(bits, before)];
       simd.unpack(ours.floats, packedOf(others, 1).packed);
       scalarReducer.unpack(theirs.floats, packedOf(others, 1).packed);
@@ -130,8 +130,8 @@ describe('the reducer in WebAssembly SIMD', () => {
     });
   });
 
-  it('adds packed values as plain JavaScript does, and packs such sums in place', () => {
-    sameOfEach((bits, others, before) => {
+  it('adds packed values as plain JavaScript does, and packs such sums in place', async () => {
+    await sameOfEach((bits, others, before) => {
       const { packed } = packedOf(others, before);
       const [ours, theirs] = [valuesOf(bits, before), valuesOf(bits, before)];
       simd.addPacked(ours.floats, packed);
@@ -153,8 +153,8 @@ describe('bfloat16', () => {
     return values;
   };
 
-  it('rounds to nearest, within 2^-8 of a unit in the last place above', () => {
-    fc.assert(
+  it('rounds to nearest, within 2^-8 of a unit in the last place above', async () => {
+    await fc.assert(
       fc.property(fc.float32Array({ minLength: 1, maxLength: 100 }), (values) => {
         const back = roundTrip(values.slice());
         values.forEach((value, index) => {

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { memoryGroups } from '../src/index.ts';
 import { memoryTransports } from '../src/memory-transport.ts';
@@ -7,7 +7,7 @@ import { type QueuedOp, Scheduler, type SchedulerOptions } from '../src/schedule
 
 it("keeps a lane's ops from using a connection at the same time, whichever stage ends next", async () => {
   const stageCounts = fc.array(fc.constantFrom(1, 2, 3, 3, 3), { minLength: 2, maxLength: 5 });
-  const property = fc.asyncProperty(stageCounts, fc.infiniteStream(fc.nat()), async (counts, choices) => {
+  const property = fc.property(stageCounts, fc.iterator(fc.nat()), async (counts, choices) => {
     const options = { generation: 1, deadlockWarningMs: null } as SchedulerOptions;
     const scheduler = new Scheduler(memoryTransports(2)[0]!, options);
     const running: (() => void)[] = [];

@@ -1,5 +1,5 @@
 import { readFileSync, readSync, writeSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { bfloat16PairReducer } from '../src/reducer.ts';
 import { bindLanes, connectGroup, type Group, scalarReducer } from '../src/index.ts';
@@ -43,7 +43,7 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
 
   it('gives the bits of the ring', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 2, max: 5 }),
         fc.nat(300),
         fc.integer({ min: 16, max: 256 }),
@@ -109,32 +109,27 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
     const ops = fc.array(fc.record({ kind: fc.constantFrom(...kinds), count: fc.nat(40) }), { minLength: 30 });
     const special = [NaN, -0, 0, Infinity, -Infinity];
     await fc.assert(
-      fc.asyncProperty(
-        fc.integer({ min: 3, max: 5 }),
-        ops,
-        fc.constantFrom('bulk', 'urgent'),
-        async (size, list, lane) => {
-          const run = (groups: readonly Group[]) =>
-            onAllRanks(groups, (group) => {
-              const results = list.map(async ({ kind, count }, turn) => {
-                const counts = groups.map((_, rank) => Math.max(0, count - rank));
-                const length = kind === 'allGather' ? counts[group.rank]! : counts.reduce((sum, each) => sum + each);
-                const values = Float32Array.from({ length }, (_, index) => {
-                  const key = turn + 7 * index + 31 * group.rank;
-                  return special[key % 53] ?? Math.sin(key);
-                });
-                const options = { name: kind, lane };
-                if (kind === 'allGather' || kind === 'reduceScatter')
-                  return [...(await group[kind](values, counts, options))];
-                await group.allReduce(values, { ...options, operation: kind });
-                return [...values];
+      fc.property(fc.integer({ min: 3, max: 5 }), ops, fc.constantFrom('bulk', 'urgent'), async (size, list, lane) => {
+        const run = (groups: readonly Group[]) =>
+          onAllRanks(groups, (group) => {
+            const results = list.map(async ({ kind, count }, turn) => {
+              const counts = groups.map((_, rank) => Math.max(0, count - rank));
+              const length = kind === 'allGather' ? counts[group.rank]! : counts.reduce((sum, each) => sum + each);
+              const values = Float32Array.from({ length }, (_, index) => {
+                const key = turn + 7 * index + 31 * group.rank;
+                return special[key % 53] ?? Math.sin(key);
               });
-              return Promise.all(results);
+              const options = { name: kind, lane };
+              if (kind === 'allGather' || kind === 'reduceScatter')
+                return [...(await group[kind](values, counts, options))];
+              await group.allReduce(values, { ...options, operation: kind });
+              return [...values];
             });
-          const shared = await run(await transports['shared memory'](size, { chunkBytes: 32, sharedMemoryThreads: 2 }));
-          expect(shared).toEqual(await run(await transports.memory(size)));
-        },
-      ),
+            return Promise.all(results);
+          });
+        const shared = await run(await transports['shared memory'](size, { chunkBytes: 32, sharedMemoryThreads: 2 }));
+        expect(shared).toEqual(await run(await transports.memory(size)));
+      }),
       { numRuns: 8 },
     );
   });
@@ -147,9 +142,8 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
       { arbitrary: fc.integer({ min: 0x3c00, max: 0x4200 }), weight: 9 },
       fc.constantFrom(...special),
     );
-    const inputs = fc
-      .sample(fc.array(half, { minLength: 2 * length, maxLength: 2 * length }), size)
-      .map((halves) => new Float32Array(Uint16Array.from(halves).buffer));
+    const drawn = await fc.sample(fc.array(half, { minLength: 2 * length, maxLength: 2 * length }), { numRuns: size });
+    const inputs = drawn.map((halves) => new Float32Array(Uint16Array.from(halves).buffer));
     const expected = new Float32Array(length);
     for (const [owner, { begin, end }] of evenSegments(length, size).entries()) {
       const terms = inputs.map((_, turn) => (inputs[(owner + 1 + turn) % size] as Float32Array).slice(begin, end));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { halvingDoublingSchedule } from '../src/all-reduce/halving-doubling.ts';
 import { directPeers, hasTwoLevels, hostsOf, ringsOf } from '../src/topology.ts';
@@ -28,8 +28,8 @@ describe('hosts', () => {
     expect(ringsOf(hosts, 4)).toEqual({ local: [0, 2, 4], across: [] });
   });
 
-  it('give every pair of ranks a connection both ways or none', () => {
-    fc.assert(
+  it('give every pair of ranks a connection both ways or none', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(3), { minLength: 1, maxLength: 20 }), (hostOf) => {
         const hosts = hostsOf(hostOf.map((host) => `tcp://${host}:1`));
         const peers = hostOf.map((_, rank) => directPeers(hosts, rank));
@@ -43,8 +43,8 @@ describe('hosts', () => {
 });
 
 describe('halving and doubling', () => {
-  it('assigns each element to one rank, with exchanges on which both sides agree', () => {
-    fc.assert(
+  it('assigns each element to one rank, with exchanges on which both sides agree', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 2, max: 40 }), fc.nat(100), (size, length) => {
         const schedules = Array.from({ length: size }, (_, rank) => halvingDoublingSchedule(rank, size, length));
         const owners = new Array<number>(length).fill(0);

@@ -1,6 +1,6 @@
 import { numRunsInTest } from '@circlet/testing/cases';
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { addUp, CollectiveArgumentError, type Group, type Leaves, memoryGroups, subtreesOf } from '../src/index.ts';
 import { bitsOf, onAllRanks, transports } from './support/groups.ts';
@@ -65,7 +65,7 @@ describe('an all-reduce along a tree', () => {
   it('gives all ranks the bits of the tree, however its leaves are distributed', async () => {
     const runs = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 9 });
     await fc.assert(
-      fc.asyncProperty(runs, fc.nat(60), fc.integer({ min: 4, max: 64 }), async (counts, length, chunkBytes) => {
+      fc.property(runs, fc.nat(60), fc.integer({ min: 4, max: 64 }), async (counts, length, chunkBytes) => {
         const leaves = runsOf(counts);
         const numLeaves = counts.reduce((sum, count) => sum + count, 0);
         const groups = memoryGroups(counts.length, { generation: 1, chunkBytes });

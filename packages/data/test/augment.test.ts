@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AugmentOptions, augmentImage, checkAugment, type PositionKey } from '../src/transforms/augment.ts';
 import { warp } from '../src/transforms/warp.ts';
@@ -46,8 +46,8 @@ const shapes = fc.record({
 const positions: fc.Arbitrary<PositionKey> = fc.tuple(fc.nat(), fc.nat(99), fc.nat(), fc.nat(7), fc.nat(511));
 
 describe('augmentImage', () => {
-  it('pad and crop gives one of the (2p + 1)² crops of the padded image', () => {
-    fc.assert(
+  it('pad and crop gives one of the (2p + 1)² crops of the padded image', async () => {
+    await fc.assert(
       fc.property(shapes, positions, fc.nat(9), fc.nat(255), (shape, position, wanted, fill) => {
         const { height, width, channels } = shape;
         const pixels = Math.min(wanted, height, width);
@@ -83,8 +83,8 @@ describe('augmentImage', () => {
     for (const count of counts.values()) expect(count).toBeGreaterThan(50);
   });
 
-  it('flip mirrors each row, pixel by pixel', () => {
-    fc.assert(
+  it('flip mirrors each row, pixel by pixel', async () => {
+    await fc.assert(
       fc.property(shapes, positions, (shape, position) => {
         const { height, width, channels } = shape;
         const original = numbered(height, width, channels);

@@ -1,5 +1,5 @@
 import { failure, naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createSampler, type PlannedSampler, pkSampler } from '../src/index.ts';
 import { imagelessDataset } from './support/images.ts';
@@ -13,8 +13,8 @@ function epochOf(sampler: PlannedSampler, epoch: number): number[] {
 describe('the class-balanced sampler', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 15 }), { minLength: 1, maxLength: 12 });
 
-  it('samples all classes equally often, within one, and cycles through each class’s images', () => {
-    fc.assert(
+  it('samples all classes equally often, within one, and cycles through each class’s images', async () => {
+    await fc.assert(
       fc.property(sizes, fc.nat(), fc.nat(50), (counts, seed, epoch) => {
         const dataset = imagelessDataset(counts);
         const globalBatch = Math.min(8, dataset.items.length);
@@ -87,9 +87,9 @@ describe('P×K batches across cameras', () => {
     expect(sampler.notes).toContainEqual(naming(2, 4, /source|camera/));
   });
 
-  it('keeps the other P×K invariants for any cameras', () => {
+  it('keeps the other P×K invariants for any cameras', async () => {
     const cameras = fc.array(fc.array(fc.nat(3), { minLength: 2, maxLength: 9 }), { minLength: 2, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(cameras, fc.integer({ min: 2, max: 5 }), fc.nat(), (lists, imagesPerClass, seed) => {
         const dataset = seen(lists);
         const plan = { seed, classesPerBatch: 2, imagesPerClass, shardSize: imagesPerClass, stepsPerEpoch: 3 };

@@ -2,7 +2,7 @@ import { appendFileSync, linkSync, mkdirSync, readdirSync, renameSync, symlinkSy
 import { join } from 'node:path';
 import { failure } from '@circlet/testing/matchers';
 import { tar } from '@circlet/testing/tar';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { distinctImages, findCopies } from '../src/copies/index.ts';
 import { TextSet } from '../src/core/columns.ts';
@@ -30,8 +30,8 @@ function letFilesAge(): void {
 }
 
 describe('columns', () => {
-  it('a TextSet numbers strings as a Map does, across pages and with names that are not UTF-8', () => {
-    const odd = fc.sample(fc.string({ unit: fc.constantFrom('a', 'é', '\udc80', '😀', '\0') }), {
+  it('a TextSet numbers strings as a Map does, across pages and with names that are not UTF-8', async () => {
+    const odd = await fc.sample(fc.string({ unit: fc.constantFrom('a', 'é', '\udc80', '😀', '\0') }), {
       numRuns: 500,
       seed: 1,
     });

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPassingFault } from '@circlet/common/internal';
 import { temporaryFolder } from '@circlet/testing/folders';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
 import type { DiskWatcher } from '../src/core/retry-read.ts';
@@ -94,7 +94,7 @@ it('waits once, and then skips up to the limit, wherever the images lie and howe
     .tuple(fc.integer({ min: 1, max: 16 }), fc.constantFrom(1, 25))
     .map(([count, distance]) => range(count).map((at) => at * distance));
   const cases = fc.tuple(fc.oneof(scattered, regular), fc.constantFrom(1, 16), fc.constantFrom(0, 1));
-  for (const [bad, atOnce, excess] of fc.sample(cases, 20)) {
+  for (const [bad, atOnce, excess] of await fc.sample(cases, { numRuns: 20 })) {
     const { reads, fail, read } = await disk();
     reads.setPolicy({ limit: bad.length - excess, limitFlag: '--limit' });
     fail(bad);

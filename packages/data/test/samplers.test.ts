@@ -1,5 +1,5 @@
 import { naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   createSampler,
@@ -59,8 +59,8 @@ function epochOf(sampler: PlannedSampler, epoch: number): number[] {
 }
 
 describe('shuffledSampler', () => {
-  it('trains every planned position once per epoch: no image twice, only the incomplete batch dropped', () => {
-    fc.assert(
+  it('trains every planned position once per epoch: no image twice, only the incomplete batch dropped', async () => {
+    await fc.assert(
       fc.property(shuffledCases, ({ dataset, sampler, epoch }) => {
         const trained = epochOf(sampler, epoch);
         expect(trained).toHaveLength(sampler.numPositions);
@@ -71,8 +71,8 @@ describe('shuffledSampler', () => {
     );
   });
 
-  it('gives the same global order for any micro-batch size', () => {
-    fc.assert(
+  it('gives the same global order for any micro-batch size', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(1, 2, 3, 4, 6, 12), fc.nat(), fc.nat(99), (numShards, seed, epoch) => {
         const dataset = imagelessDataset([100]);
         const whole = shuffledSampler(dataset, { seed, globalBatch: 24, shardSize: 24 });
@@ -102,8 +102,8 @@ describe('shuffledSampler', () => {
 });
 
 describe('pkSampler', () => {
-  it('fills every global batch with P different classes of K images each, class after class', () => {
-    fc.assert(
+  it('fills every global batch with P different classes of K images each, class after class', async () => {
+    await fc.assert(
       fc.property(pkCases, ({ dataset, sampler, epoch, sizes }) => {
         if (sampler.plan.kind !== 'pk') throw new Error('not a P×K plan');
         const { classesPerBatch, imagesPerClass } = sampler.plan;
@@ -129,8 +129,8 @@ describe('pkSampler', () => {
     );
   });
 
-  it('visits all classes equally often, within one, and never those with one image', () => {
-    fc.assert(
+  it('visits all classes equally often, within one, and never those with one image', async () => {
+    await fc.assert(
       fc.property(pkCases, ({ dataset, sampler, epoch, sizes }) => {
         const visits = sizes.map(() => 0);
         const k = sampler.plan.kind === 'pk' ? sampler.plan.imagesPerClass : 0;
@@ -166,8 +166,8 @@ describe('pkSampler', () => {
     }
   });
 
-  it('deals the same images out one class after another with spreadClasses', () => {
-    fc.assert(
+  it('deals the same images out one class after another with spreadClasses', async () => {
+    await fc.assert(
       fc.property(pkCases, ({ dataset, epoch, sampler }) => {
         const plan = sampler.plan as PkPlan;
         const { classesPerBatch: P, imagesPerClass: K } = plan;
@@ -196,12 +196,12 @@ describe('pkSampler', () => {
 });
 
 describe('any sampler', () => {
-  it('gives the same batches after a resume, on any worker and in any order of requests', () => {
+  it('gives the same batches after a resume, on any worker and in any order of requests', async () => {
     const plans = fc.oneof(
       shuffledCases.map(({ dataset, sampler }) => ({ dataset, sampler })),
       pkCases.map(({ dataset, sampler }) => ({ dataset, sampler })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(plans, fc.nat(40), fc.nat(40), ({ dataset, sampler }, stopAt, further) => {
         const straight: number[][] = [];
         for (let step = 0; step <= stopAt + further; step++) {
@@ -223,8 +223,8 @@ describe('any sampler', () => {
     );
   });
 
-  it('covers all positions once for any world size', () => {
-    fc.assert(
+  it('covers all positions once for any world size', async () => {
+    await fc.assert(
       fc.property(shuffledCases, fc.integer({ min: 1, max: 9 }), ({ sampler, epoch }, numWorkers) => {
         const trained: number[] = [];
         for (let worker = 0; worker < numWorkers; worker++)

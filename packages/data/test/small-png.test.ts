@@ -1,5 +1,5 @@
 import { crc32, deflateSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { decodeImage } from '../src/image/decode.ts';
@@ -114,7 +114,7 @@ describe('maybeDecodeSmallPng', () => {
   it('never accepts a damaged file that sharp rejects or decodes differently', async () => {
     const file = png(grey);
     await fc.assert(
-      fc.asyncProperty(fc.nat(file.length - 1), fc.integer({ min: 1, max: 255 }), async (at, change) => {
+      fc.property(fc.nat(file.length - 1), fc.integer({ min: 1, max: 255 }), async (at, change) => {
         const damaged = Buffer.from(file);
         damaged[at] = (damaged[at] as number) ^ change;
         const pixels = maybeDecodeSmallPng(damaged);

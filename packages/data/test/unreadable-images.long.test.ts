@@ -1,5 +1,5 @@
 // The invariants of the rule for unreadable images. The real loader and readers meet a simulated disk, on a simulated clock.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { DiskFault } from '../src/core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../src/core/image-dataset.ts';
@@ -152,7 +152,7 @@ it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives u
     corrupt: fc.constantFrom(0, 10),
     stride: fc.constantFrom(1, 37, 2399),
   });
-  for (const [at, { corrupt, ...rest }] of fc.sample(drawn, rows.length).entries()) {
+  for (const [at, { corrupt, ...rest }] of (await fc.sample(drawn, { numRuns: rows.length })).entries()) {
     const [numFailing, numImages] = rows[at]!.failing;
     const row: Case = { ...rows[at]!, ...rest, numCorrupt: numFailing + corrupt < numImages ? corrupt : 0 };
     const { error, end, announced, skips, promisedSeconds, keptIntact } = await play(row);
@@ -202,7 +202,7 @@ const LASTING = { seconds: Infinity, reason: 'EIO', numCorrupt: 0, stride: 1 } a
 it.each(Object.keys(COMMANDS) as Case['command'][])('%s outlasts an outage after lasting damage', async (command) => {
   const drawn = fc.tuple(fc.integer({ min: 1, max: 15 }), fc.integer({ min: 3, max: FULL_WAIT - 5 }));
   for (const distance of [1, 10, 40]) {
-    for (const [numBad, seconds] of fc.sample(drawn, 2)) {
+    for (const [numBad, seconds] of await fc.sample(drawn, { numRuns: 2 })) {
       const row: Case = { ...LASTING, command, failing: [numBad, 1600], later: { seconds, distance } };
       const { error, skips } = await play(row);
       expect(error, JSON.stringify(row)).toBeNull();
@@ -218,7 +218,7 @@ it('spends three full waits on damage that is scattered over a large set', async
 
 it('lets identify answer after one short wait, if up to 16 photos are bad', async () => {
   const drawn = fc.tuple(fc.integer({ min: 12, max: 16 }), fc.integer({ min: 40, max: 130 }));
-  for (const failing of [[16, 64] as const, ...fc.sample(drawn, 10)])
+  for (const failing of [[16, 64] as const, ...(await fc.sample(drawn, { numRuns: 10 }))])
     expect((await play({ ...LASTING, command: 'identify', failing })).end, failing.join(' of ')).toBeLessThan(10);
 });
 

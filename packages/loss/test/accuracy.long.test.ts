@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import * as library from '../src/index.ts';
 import { recordWarnings } from './support/warnings.ts';
@@ -122,9 +122,9 @@ it('recallAt1 equals the accuracy of one batch, with copies, single samples and 
   expect(recallAt1(xs, ys)).toBeCloseTo(accuracy, 6);
 });
 
-it('validationOrder has each sample once, next to another of its class if there is one', () => {
+it('validationOrder has each sample once, next to another of its class if there is one', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 12 }));
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 2, max: 5 }), fc.integer(), (classSizes, K, seed) => {
       const labels = classSizes.flatMap((size, label) => Array<number>(size).fill(label));
       const order = validationOrder(labels, { K, seed });

@@ -1,6 +1,6 @@
 import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { pkSampler } from '../src/index.ts';
 
@@ -10,9 +10,9 @@ const countsOf = (values: readonly unknown[], among: readonly unknown[]): number
 const spread = (counts: readonly number[]): number => Math.max(...counts) - Math.min(...counts);
 
 describe('pkSampler', () => {
-  it('yields P classes with K samples each, and draws classes and samples evenly', () => {
+  it('yields P classes with K samples each, and draws classes and samples evenly', async () => {
     const [count, sizes] = [fc.integer({ min: 1, max: 5 }), fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 4 })];
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, count, count, fc.integer(), (classSizes, P, K, seed) => {
         const labels = [2, ...classSizes].flatMap((size, label) => Array<number>(size).fill(900_000_001 + label));
         const classes = [...new Set(labels)];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planBuckets } from '../src/plan/buckets.ts';
 
@@ -14,9 +14,9 @@ describe('buckets', () => {
     expect(planBuckets([parameter('a', 1), parameter('b', 1000), parameter('c', 1)], 4, 8)).toEqual([[2], [1], [0]]);
   });
 
-  it('shrink towards the first layers, whose last bucket has one parameter or fits the smallest tail', () => {
+  it('shrink towards the first layers, whose last bucket has one parameter or fits the smallest tail', async () => {
     const sizeOf = (lengths: number[], bucket: number[]) => 4 * bucket.reduce((sum, i) => sum + lengths[i]!, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(1000), { minLength: 1 }), fc.nat(4000), (lengths, tail) => {
         const parameters = lengths.map((length, i) => parameter(`p${i}`, length));
         const buckets = planBuckets(parameters, 10_000, 50_000, [8 * tail, tail]);
@@ -32,8 +32,8 @@ describe('buckets', () => {
     expect(planBuckets([], 4, 8)).toEqual([]);
   });
 
-  it('hold every parameter once, in backward order', () => {
-    fc.assert(
+  it('hold every parameter once, in backward order', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(1000)), fc.nat(1000), fc.nat(1000), (lengths, first, rest) => {
         const buckets = planBuckets(
           lengths.map((length, i) => parameter(`p${i}`, length)),

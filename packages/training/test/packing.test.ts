@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs-backend-cpu';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isSmall, pack, unpack } from '../src/step/packing.ts';
 
@@ -9,7 +9,7 @@ const shapes = fc.array(fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 3 
 describe('packing', () => {
   it('unpacks to the original tensors', async () => {
     await tf.setBackend('cpu');
-    fc.assert(
+    await fc.assert(
       fc.property(shapes, (given) => {
         tf.tidy(() => {
           let next = 0;

@@ -1,7 +1,7 @@
 import type { OverrideValue } from '@circlet/recipe';
 import { batchOf, shardsOf } from '@circlet/testing/images';
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { deferredCommitFlags, type Trainer, type TrainingBatch } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
@@ -56,7 +56,7 @@ describe('a step that is told of the next batch', () => {
     const load = fc.constantFrom('early', 'early', 'early', 'none', 'never', 'failing');
     const step = fc.record({ loads: fc.tuple(load, load), isRepeated: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: NUM_STEPS, maxLength: NUM_STEPS }), async (steps) => {
+      fc.property(fc.array(step, { minLength: NUM_STEPS, maxLength: NUM_STEPS }), async (steps) => {
         expect(await train(steps)).toEqual(expected);
       }),
       { numRuns: 6 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assignMicroBatches } from '../src/index.ts';
 
@@ -13,8 +13,8 @@ describe('the shard plan', () => {
     expect(assignMicroBatches(numMicroBatches, numRanks).map(({ count }) => count)).toEqual(counts);
   });
 
-  it('covers every shard once, in order, as evenly as can be', () => {
-    fc.assert(
+  it('covers every shard once, in order, as evenly as can be', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 64 }), fc.integer({ min: 1, max: 64 }), (numMicroBatches, numRanks) => {
         const plan = assignMicroBatches(numMicroBatches, numRanks);
         const dealt = plan.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));

@@ -1,7 +1,7 @@
 import { firstInTest } from '@circlet/testing/cases';
 import { batchOf } from '@circlet/testing/images';
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { StateTensor, TrainerState } from '../src/index.ts';
 import { sampleHead } from '../src/objective/head-sample.ts';
@@ -203,8 +203,8 @@ describe('a sampled head (Partial FC)', () => {
     }
   });
 
-  it('always has the classes of the batch, each row at most once, in order, and labels that point at them', () => {
-    fc.assert(
+  it('always has the classes of the batch, each row at most once, in order, and labels that point at them', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 300 }),
         fc.integer({ min: 1, max: 8 }),

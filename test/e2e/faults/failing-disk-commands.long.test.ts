@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { tar } from '@circlet/testing/tar';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { insightFace } from '../../../packages/data/src/formats/synthetic/write-record-io.ts';
 import { canCompile, faultyDisk } from '../support/faulty-disk.ts';
@@ -123,7 +123,7 @@ const COMMANDS: Record<string, Command> = {
   },
 };
 
-describe.skipIf(!canCompile)('a command whose disk fails', () => {
+describe.skipIf(!canCompile)('a command whose disk fails', async () => {
   beforeAll(async () => {
     place = temporaryPlace();
     // Each image fills a sector.
@@ -173,20 +173,20 @@ describe.skipIf(!canCompile)('a command whose disk fails', () => {
   });
 
   // The cheapest command meets every format. The others take turns, from a drawn one on.
-  const [firstFormat = 0] = fc.sample(fc.nat(59), 1);
+  const [firstFormat = 0] = await fc.sample(fc.nat(59), { numRuns: 1 });
   const pairs = Object.entries(COMMANDS).flatMap(([name, command], at) => {
     const { formats } = command;
     const taken = name === 'prepare' ? formats : [formats[(firstFormat + at) % formats.length]!];
     return taken.map((format) => ({ name, command, format }));
   });
-  const faults = fc.sample(
+  const faults = await fc.sample(
     fc.record({
       errno: fc.constantFrom(...(['EIO', 'ESTALE', 'ETIMEDOUT', 'ENOTCONN', 'ECONNRESET'] as const)),
       briefExtent: fc.constantFrom(...EXTENTS),
       // The outage begins after this many reads.
       numSpared: fc.constantFrom(0, 5, 20, 40),
     }),
-    pairs.length,
+    { numRuns: pairs.length },
   );
 
   it.each(pairs.map((pair, at) => ({ ...pair, ...faults[at]! })))(

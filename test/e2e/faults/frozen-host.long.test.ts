@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { until } from '../support/deadline.ts';
 import { type Place, temporaryPlace } from '../support/place.ts';
@@ -36,9 +36,9 @@ function filesOf(place: Place): Record<string, string> {
   return Object.fromEntries(paths.map((path) => [path, createHash('sha256').update(readFileSync(path)).digest('hex')]));
 }
 
-describe.skipIf(!hasNamespaces)('a host that freezes with its coordinator and its workers', () => {
+describe.skipIf(!hasNamespaces)('a host that freezes with its coordinator and its workers', async () => {
   // With a checkpoint after every step, most moments lie within one.
-  const delaysMs = fc.sample(fc.integer({ min: 0, max: 400 }), 2);
+  const delaysMs = await fc.sample(fc.integer({ min: 0, max: 400 }), { numRuns: 2 });
 
   it.each([
     ['has trained on', delaysMs[0]],

@@ -1,5 +1,5 @@
 // Draws the lives of a run: a start, and then resumes with changes from the recipe's schema.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allKeys, keysAt } from '../../../packages/recipe/src/json-schema.ts';
 import { isNamedBy, rulesOfKey } from '../../../packages/recipe/src/resume-changes.ts';
 import { RESUME_RULES } from '../../../packages/recipe/src/resume-rules.ts';

@@ -2,7 +2,7 @@
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, parseWrittenRecipe } from '@circlet/recipe';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { auditOf } from '../support/audit.ts';
 import { writeImageFolder } from '../support/images.ts';
@@ -125,4 +125,7 @@ function isValid(key: string, value: string): boolean {
   });
 }
 
-it.each(fc.sample(chains(isValid), NUM_CHAINS).map((chain) => [chain]))('generated chain %#', live);
+it.each((await fc.sample(chains(isValid), { numRuns: NUM_CHAINS })).map((chain) => [chain]))(
+  'generated chain %#',
+  live,
+);

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { guardFolder } from '@circlet/common/internal/files';
 import { newJobKeys } from '@circlet/security';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/cluster/failover/keys-file.ts';
@@ -80,9 +80,9 @@ describe('the failover state file', () => {
     expect(decodeState('x', encodeState(odd, RELEASE), RELEASE)).toEqual(odd);
   });
 
-  it('is refused when any byte is changed or missing', () => {
+  it('is refused when any byte is changed or missing', async () => {
     const whole = encodeState(state(), RELEASE);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 2), fc.integer({ min: 1, max: 255 }), fc.boolean(), (at, change, isCut) => {
         const bytes = isCut ? whole.subarray(0, at) : Buffer.from(whole);
         if (!isCut) bytes[at] = (bytes[at] as number) ^ change;

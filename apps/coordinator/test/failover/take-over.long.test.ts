@@ -1,6 +1,6 @@
 import { auditLedger } from '@circlet/ledger';
 import { stored } from '@circlet/testing/ledger';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Incident, KillableRun, recipe, STEPS } from '../support/killable-run.ts';
 
@@ -46,8 +46,8 @@ describe.each(Object.keys(COURSES))('the coordinator of %s', (course) => {
     }
   });
 
-  it('can be killed again and again', () => {
-    fc.assert(
+  it('can be killed again and again', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 120 }), { maxLength: 8 }), (kills) => {
         const run = new KillableRun(3, kills, incidents).play();
         expect(run.outcome).toMatchObject({ kind: 'complete' });

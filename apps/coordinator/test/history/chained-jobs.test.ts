@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { composeReport } from '@circlet/report';
 import { numRunsInTest } from '@circlet/testing/cases';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { step as decide } from '../../src/cluster/membership/step.ts';
@@ -82,7 +82,7 @@ it('a run that is cut into jobs has the curves of the uncut run, and the sums of
     isInNewFolder: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(cut, { minLength: 1, maxLength: 4 }), async (cuts) => {
+    fc.property(fc.array(cut, { minLength: 1, maxLength: 4 }), async (cuts) => {
       const { history, sums } = await trainInJobs(cuts);
       for (const name of ['step', 'loss'] as const)
         expect(history.steps.columns[name]).toEqual(uncut.steps.columns[name]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { declaredKinds } from '../support/declared-kinds.ts';
 import { type Host, isAlive, type Job, SimulatedCluster } from '../support/simulated-hosts.ts';
@@ -90,9 +90,9 @@ function inject(cluster: SimulatedCluster, { kind, forS, host: drawn }: Fault, s
   }
 }
 
-it('keeps one job on a run through any night, and trains again once the faults have passed', () => {
+it('keeps one job on a run through any night, and trains again once the faults have passed', async () => {
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(night, ({ start, spells, ...shape }) => {
       const cluster = new SimulatedCluster(shape);
       if (start.startsWith('from')) {

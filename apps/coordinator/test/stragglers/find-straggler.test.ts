@@ -1,5 +1,5 @@
 import { naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findStraggler, STAY_RATIO } from '../../src/cluster/health/stragglers/find-straggler.ts';
 import type { HostLoad, RankTimings } from '../../src/cluster/health/stragglers/rank-timings.ts';
@@ -116,12 +116,12 @@ describe('findStraggler', () => {
     expect(findStraggler(paces({ busy: { 1: 0.9 } }, {}))).toBeNull();
   });
 
-  it('returns the slowest rank or null for any timings', () => {
+  it('returns the slowest rank or null for any timings', async () => {
     const own = fc.record({
       data: fc.double({ min: 0, max: 1, noNaN: true }),
       compute: fc.double({ min: 1e-3, max: 10, noNaN: true }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(own, { minLength: 2, maxLength: 9 }), (ranks) => {
         const verdict = findStraggler(paces(...ranks));
         if (verdict === null) return;

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { short, shortened } from '../src/feed/short-numbers.ts';
 
 describe('rounding to six digits', () => {
-  it('agrees with toPrecision, except in ties', () => {
-    fc.assert(
+  it('agrees with toPrecision, except in ties', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true }), (value) => {
         const exact = Number(value.toPrecision(6));
         const isNearEnough = Math.abs(short(value) - value) <= 1.000001 * Math.abs(exact - value);

@@ -1,5 +1,5 @@
 import { GLOBAL_BATCH, rechained, stored } from '@circlet/testing/ledger';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Audit, auditLedger } from '../src/audit.ts';
 import { readLedger } from '../src/format.ts';
@@ -25,12 +25,12 @@ describe('auditLedger', () => {
     ];
     const isRenumbered = (record: LedgerRecord | undefined): boolean =>
       record !== undefined && 'generation' in record && record.generation === 7;
-    it.each(doctorings)('is not proven: a record %s', (_name, change) => {
+    it.each(doctorings)('is not proven: a record %s', async (_name, change) => {
       const cases = scripts.chain((runs) => {
         const { records } = stored(live(runs, true).text);
         return place(records).map((at) => ({ records, at }));
       });
-      fc.assert(
+      await fc.assert(
         fc.property(cases, ({ records, at }) => {
           const result = change(records, at);
           fc.pre(JSON.stringify(result) !== JSON.stringify(records));
@@ -72,9 +72,9 @@ describe('auditLedger', () => {
     });
   });
 
-  it('is not proven if any bit of the file is flipped', () => {
+  it('is not proven if any bit of the file is flipped', async () => {
     const bytes = Buffer.from(live([{ steps: 5, end: 'killed', lost: 2, refusedBefore: [] }], true).text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(8 * bytes.length - 1), (bit) => {
         const flipped = Buffer.from(bytes);
         flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7));

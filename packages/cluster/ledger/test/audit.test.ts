@@ -1,7 +1,7 @@
 import type { Recipe } from '@circlet/recipe';
 import { GLOBAL_BATCH, Job, planned, rechained, recipeOf, stored } from '@circlet/testing/ledger';
 import { naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Audit, auditLedger } from '../src/audit.ts';
 import { describePositions } from '../src/finding.ts';
@@ -17,8 +17,8 @@ const kinds = ({ findings }: Audit): string[] => [...new Set(findings.map(({ kin
 const jobFindings = ({ findings }: Audit) => findings.filter(({ text }) => !text.startsWith('record '));
 
 describe('auditLedger', () => {
-  it('proves every finished job, however often it was killed and resumed', () => {
-    fc.assert(
+  it('proves every finished job, however often it was killed and resumed', async () => {
+    await fc.assert(
       fc.property(scripts, (runs) => {
         const { text, counts } = live(runs, true);
         const result = audit(text);
@@ -34,8 +34,8 @@ describe('auditLedger', () => {
     );
   });
 
-  it('reports only the progress of an unfinished job', () => {
-    fc.assert(
+  it('reports only the progress of an unfinished job', async () => {
+    await fc.assert(
       fc.property(scripts, (runs) => {
         const { text, counts } = live(runs, false);
         const result = audit(text);
@@ -46,8 +46,8 @@ describe('auditLedger', () => {
     );
   });
 
-  it('lists skipped batches, and proves the others', () => {
-    fc.assert(
+  it('lists skipped batches, and proves the others', async () => {
+    await fc.assert(
       fc.property(withRefusals, (runs) => {
         const { text, counts, numRefused } = live(runs, true);
         const result = audit(text);

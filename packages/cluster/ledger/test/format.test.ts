@@ -1,6 +1,6 @@
 import { planned, rechained, recipeOf, stored } from '@circlet/testing/ledger';
 import { failure, naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeRecord, NO_CHAIN, readLedger } from '../src/format.ts';
 import type { LedgerRecord } from '../src/record.ts';
@@ -121,13 +121,13 @@ describe('readLedger', () => {
     );
   });
 
-  it('accepts no record from random bytes, and does not throw', () => {
+  it('accepts no record from random bytes, and does not throw', async () => {
     const junk = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
       fc.json().map((json) => Buffer.from(`${json}\n`)),
       fc.json().map((json) => Buffer.from(`{"chain":"0123456789abcdef",${json}\n`)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(junk, (bytes) => {
         const { records: read, wholeBytes } = readLedger('l', bytes);
         expect([read, wholeBytes]).toEqual([[], 0]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Cluster, Strategy } from '../src/index.ts';
 import { simulate } from '../src/simulate.ts';
@@ -122,8 +122,8 @@ describe('formulas', () => {
   const agree = (simulated: number, formula: number) =>
     expect(Math.abs(simulated - formula)).toBeLessThanOrEqual(1e-9 + 1e-9 * formula);
 
-  it('ring', () => {
-    fc.assert(
+  it('ring', async () => {
+    await fc.assert(
       fc.property(anyCase, (each) => {
         const cluster = clusterOfCase(each, each.workers);
         agree(allReduceSeconds(cluster, {}, each.bytes), ringSeconds(each.bytes, cluster));
@@ -131,8 +131,8 @@ describe('formulas', () => {
     );
   });
 
-  it('halving-doubling', () => {
-    fc.assert(
+  it('halving-doubling', async () => {
+    await fc.assert(
       fc.property(anyCase, (each) => {
         const cluster = clusterOfCase(each, 2 ** each.power);
         const simulated = allReduceSeconds(cluster, { algorithm: 'halving-doubling' }, each.bytes);
@@ -141,8 +141,8 @@ describe('formulas', () => {
     );
   });
 
-  it('two levels', () => {
-    fc.assert(
+  it('two levels', async () => {
+    await fc.assert(
       fc.property(anyCase, fc.constantFrom(2, 4, 8), (each, workersPerHost) => {
         const cluster = { ...clusterOfCase(each, 2 ** each.power * workersPerHost), workersPerHost };
         const formula = twoLevelSeconds(each.bytes, cluster);

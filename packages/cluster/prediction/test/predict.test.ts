@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { predict, type Scenario } from '../src/index.ts';
 import {
@@ -33,9 +33,9 @@ describe('predict', () => {
     expect(alone.imagesPerSecond).toBeCloseTo(profile.images / 0.105, 9);
   });
 
-  it('never promises more than each worker’s own speed', () => {
+  it('never promises more than each worker’s own speed', async () => {
     const spread = fc.double({ min: 0, max: 0.3, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, spread, (any, cluster, strategy, varies) => {
         const { efficiency, helps } = predict({ profile: any, cluster, strategy, spread: varies });
         expect(efficiency).toBeLessThanOrEqual(1 + 1e-9);

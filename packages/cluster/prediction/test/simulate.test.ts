@@ -1,5 +1,5 @@
 import { failure, naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ScenarioError } from '../src/errors.ts';
 import { simulate } from '../src/simulate.ts';
@@ -10,8 +10,8 @@ import { anyCluster, anyProfile, anyStrategy, bucket, clusterOf, profileOf, stra
 const ROUNDING = 1e-9;
 
 describe('simulating one host equals simulating all', () => {
-  it('for the ring and the two-level algorithm', () => {
-    fc.assert(
+  it('for the ring and the two-level algorithm', async () => {
+    await fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, (profile, cluster, strategy) => {
         const one = simulate(profile, cluster, strategy);
         const every = simulate(profile, cluster, strategy, { everyRank: true });
@@ -22,9 +22,9 @@ describe('simulating one host equals simulating all', () => {
     );
   });
 
-  it('for halving-doubling', () => {
+  it('for halving-doubling', async () => {
     const powers = fc.record({ hosts: fc.constantFrom(1, 2, 4, 8), perHost: fc.constantFrom(1, 2, 4) });
-    fc.assert(
+    await fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, powers, (profile, cluster, strategy, { hosts, perHost }) => {
         const sized = { ...cluster, workers: hosts * perHost, workersPerHost: perHost };
         const halving = { ...strategy, algorithm: 'halving-doubling' } as const;
@@ -41,8 +41,8 @@ describe('a step', () => {
   const aloneSeconds = (profile: ReturnType<typeof profileOf>, accumulation: number) =>
     accumulation * (profile.dataSeconds + profile.computeSeconds) + profile.settleSeconds + profile.applySeconds;
 
-  it('takes only its compute time with one worker', () => {
-    fc.assert(
+  it('takes only its compute time with one worker', async () => {
+    await fc.assert(
       fc.property(anyProfile, anyStrategy, (profile, strategy) => {
         const { stepSeconds, reduceSeconds } = simulate(profile, clusterOf(1), strategy);
         expect(stepSeconds).toBeCloseTo(aloneSeconds(profile, strategy.accumulation), 12);
@@ -51,8 +51,8 @@ describe('a step', () => {
     );
   });
 
-  it('is never faster than computing, nor than a host’s share of the bytes on its link', () => {
-    fc.assert(
+  it('is never faster than computing, nor than a host’s share of the bytes on its link', async () => {
+    await fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, (profile, cluster, strategy) => {
         const { stepSeconds, reduceSeconds } = simulate(profile, cluster, strategy);
         expect(stepSeconds).toBeGreaterThanOrEqual(aloneSeconds(profile, strategy.accumulation) - ROUNDING);
@@ -68,9 +68,9 @@ describe('a step', () => {
     );
   });
 
-  it('is no slower with more bandwidth, less latency or faster additions', () => {
+  it('is no slower with more bandwidth, less latency or faster additions', async () => {
     const factor = fc.double({ min: 1, max: 10, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(anyProfile, anyCluster, anyStrategy, factor, (profile, any, strategy, times) => {
         // Nothing urgent, one worker on a host and one lane: where several take turns on a link or at adding, the order of
         // turns may change for the worse (Graham 1969).

@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { circlet } from '../generated/control.js';
 import {
@@ -313,16 +313,16 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
 };
 
 describe('control messages', () => {
-  it.each(Object.keys(bodies) as ControlKind[])('come back as they were sent: %s', (kind) => {
-    fc.assert(
+  it.each(Object.keys(bodies) as ControlKind[])('come back as they were sent: %s', async (kind) => {
+    await fc.assert(
       fc.property(bodies[kind] as fc.Arbitrary<ControlBodies[ControlKind]>, (body) => {
         expect(decodeControl(encodeControl(kind, body))).toEqual({ kind, body });
       }),
     );
   });
 
-  it('say which coordinator is meant, and their own number', () => {
-    fc.assert(
+  it('say which coordinator is meant, and their own number', async () => {
+    await fc.assert(
       fc.property(u32, u32, (incarnation, sequence) => {
         const bytes = encodeControl('stop', { reason: 'x' }, { incarnation, sequence });
         const message = { kind: 'stop', body: { reason: 'x' } };
@@ -358,8 +358,8 @@ describe('control messages', () => {
     );
   });
 
-  it('that are garbage are an error, never a crash', () => {
-    fc.assert(
+  it('that are garbage are an error, never a crash', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           expect(Object.keys(bodies)).toContain(decodeControl(bytes).kind);
@@ -371,12 +371,12 @@ describe('control messages', () => {
     );
   });
 
-  it('that are cut off or damaged are an error or another message, never a crash', () => {
+  it('that are cut off or damaged are an error or another message, never a crash', async () => {
     const whole = encodeControl('abort', { reason: 'a long enough reason' });
     for (let length = 0; length < whole.length; length++) {
       expect(() => decodeControl(whole.subarray(0, length))).toThrow(ProtocolError);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), (at, value) => {
         const damaged = whole.slice();
         damaged[at] = value;

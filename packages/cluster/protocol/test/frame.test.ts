@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeFrame, encodeFrame, FRAME, type FrameHeader } from '../src/index.ts';
 
@@ -17,22 +17,24 @@ const header = fc.record({
 });
 
 describe('frame header', () => {
-  it('survives encoding and decoding', () => {
-    fc.assert(
+  it('survives encoding and decoding', async () => {
+    await fc.assert(
       fc.property(header, (h: FrameHeader) => {
         expect(decodeFrame(encodeFrame(h))).toEqual(h);
       }),
     );
   });
 
-  it('is sent with at most 1,024 bytes of its name, and is rejected with more', () => {
-    const bytes = Buffer.from(encodeFrame({ ...fc.sample(header, 1)[0]!, name: 'x'.repeat(2_000) }));
+  it('is sent with at most 1,024 bytes of its name, and is rejected with more', async () => {
+    const bytes = Buffer.from(
+      encodeFrame({ ...(await fc.sample(header, { numRuns: 1 }))[0]!, name: 'x'.repeat(2_000) }),
+    );
     expect(decodeFrame(bytes).name).toHaveLength(1_024);
     bytes.writeUInt32LE(1_025, 32);
     expect(() => decodeFrame(Buffer.concat([bytes, Buffer.from('x')]))).toThrow(failure('CIRCLET_PROTOCOL_MESSAGE'));
   });
 
-  it('is rejected if it is truncated, too long, of another version or malformed', () => {
+  it('is rejected if it is truncated, too long, of another version or malformed', async () => {
     const bytes = encodeFrame({
       kind: FRAME.DATA,
       operation: 1,
@@ -53,7 +55,7 @@ describe('frame header', () => {
     const newer = Uint8Array.from(bytes);
     newer[4] = 99;
     expect(() => decodeFrame(newer)).toThrow(failure({ code: 'CIRCLET_PROTOCOL_VERSION', received: 99 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
         expect(() => decodeFrame(noise)).toThrow(failure('CIRCLET_PROTOCOL_MESSAGE'));
       }),

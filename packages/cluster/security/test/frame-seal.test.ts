@@ -1,5 +1,5 @@
 import { createCipheriv } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { frameSealer, SEAL_BYTES, sealInspector, unsealed } from '../src/index.ts';
 
@@ -7,8 +7,8 @@ const key = Buffer.alloc(32, 7);
 const bytes = fc.uint8Array({ maxLength: 300 });
 
 describe('a seal', () => {
-  it('accepts the frames of its connection in order, and each only once', () => {
-    fc.assert(
+  it('accepts the frames of its connection in order, and each only once', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(bytes, bytes), { minLength: 1, maxLength: 8 }), (frames) => {
         const sealer = frameSealer(key);
         const inspector = sealInspector(key);

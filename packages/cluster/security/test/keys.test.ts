@@ -1,5 +1,5 @@
 import { hkdfSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { commonSecret, isPublicKey, newKeyPair } from '../src/index.ts';
 import { decodeZ85, encodeZ85 } from '../src/z85.ts';
@@ -11,8 +11,8 @@ describe('Z85', () => {
     expect(decodeZ85('HelloWorld')).toEqual(bytes);
   });
 
-  it('survives encoding and decoding, and rejects invalid text', () => {
-    fc.assert(
+  it('survives encoding and decoding, and rejects invalid text', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
         expect(decodeZ85(encodeZ85(bytes))).toEqual(Buffer.from(bytes));
       }),

@@ -27,8 +27,8 @@ export async function requestHandlerOf(
   }
   const { EnvHttpProxyAgent } = (await import('undici')).default;
   const connect = { ...tls, timeout: CONNECT_TIMEOUT_MS };
-  // Proxies seldom allow a tunnel to a port other than 443, so plain HTTP is sent without one.
-  const options = { ...proxies, connect, requestTls: connect, proxyTls: connect, proxyTunnel: false };
+  // The SDK signs a `Host` header, which HTTP/2 does not have.
+  const options = { ...proxies, connect, requestTls: connect, proxyTls: connect, allowH2: false };
   let http: Dispatcher;
   let https: Dispatcher;
   const direct = new EnvHttpProxyAgent({ ...options, httpProxy: '', httpsProxy: '' });
@@ -54,7 +54,7 @@ export async function requestHandlerOf(
           body: (request.body ?? null) as Buffer | string | null,
           headersTimeout: IDLE_TIMEOUT_MS,
           bodyTimeout: IDLE_TIMEOUT_MS,
-          signal: abortSignal,
+          signal: abortSignal ?? null,
         })
         .catch((cause: unknown) => {
           // The SDK retries an error of this name, but does not know undici's.

@@ -4,7 +4,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { HAS_PROC } from '@circlet/common/system';
 import type { SecurityMode } from '@circlet/security';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Algorithm, bindLanes, connectGroup, type Group } from '../../src/index.ts';
 import { arraysInUse } from '../../src/shared-memory/threads.ts';
@@ -56,7 +56,7 @@ it.each(ROWS)(
   'ops are exact in any order of events, and leave returned buffers alone: $algorithm on $hosts, $mode',
   async ({ mode, index, ...cluster }) => {
     const lives = [];
-    for (const seed of fc.sample(fc.noBias(fc.nat()), NUM_GROUPS)) {
+    for (const seed of await fc.sample(fc.noBias(fc.nat()), { numRuns: NUM_GROUPS })) {
       lives.push(await liveAndFail(new Schedule(seed + 1_000_003 * index), cluster, mode));
       await nextTurn();
     }

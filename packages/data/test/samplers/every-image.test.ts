@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Dataset } from '../../src/contract.ts';
 import { pkSampler } from '../../src/samplers/pk.ts';
@@ -27,9 +27,9 @@ it('visits every image exactly once where the sizes allow it, in another order e
   expect(epochOf(sizes, 3, 4, 1, 1)).not.toEqual(epochOf(sizes, 3, 4, 1));
 });
 
-it('fills as many batches of P different classes as a long tail allows, and repeats only within a small class', () => {
+it('fills as many batches of P different classes as a long tail allows, and repeats only within a small class', async () => {
   const sizesOf = fc.array(fc.oneof(fc.integer({ min: 2, max: 9 }), fc.integer({ min: 2, max: 90 })), { minLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       sizesOf,
       fc.integer({ min: 1, max: 5 }),

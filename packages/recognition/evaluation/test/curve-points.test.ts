@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { curvePoints, equalErrorRate, rocOfScores, tarAtFar } from '../src/index.ts';
 
@@ -36,11 +36,11 @@ describe('equalErrorRate', () => {
     expect(equalErrorRate(rocOfScores([2, 1], [false, true])).rate).toBe(1);
   });
 
-  it('lies between the errors of the thresholds on either side', () => {
+  it('lies between the errors of the thresholds on either side', async () => {
     const scored = fc.array(fc.record({ score: fc.integer({ min: 0, max: 9 }), same: fc.boolean() }), {
       maxLength: 30,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(scored, (pairs) => {
         fc.pre(pairs.some(({ same }) => same) && pairs.some(({ same }) => !same));
         const curve = rocOfScores(

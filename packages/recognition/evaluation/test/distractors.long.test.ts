@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countDistractors, evaluateDistractors, mergeDistractorCounts } from '../src/index.ts';
 import { cosines, flat, naiveTarAtMost } from './support/naive.ts';
@@ -21,7 +21,7 @@ const labelled = (probes: { row: number[]; label: number }[]) => ({
 describe('evaluateDistractors', () => {
   it('matches a naive implementation for any ranges and blocks', async () => {
     await fc.assert(
-      fc.asyncProperty(sets, async ({ probes, distractors, cuts }) => {
+      fc.property(sets, async ({ probes, distractors, cuts }) => {
         const sizes = [Math.ceil(distractors.length / 3), distractors.length];
         const bounds = [
           0,

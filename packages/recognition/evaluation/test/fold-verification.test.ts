@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { evaluateFoldVerification, pairDistances } from '../src/index.ts';
 import { flat } from './support/naive.ts';
@@ -25,9 +25,9 @@ describe('evaluateFoldVerification', () => {
     ]);
   });
 
-  it('equals the scan of every threshold on every fold', () => {
+  it('equals the scan of every threshold on every fold', async () => {
     const pair = fc.record({ distance: fc.integer({ min: 0, max: 40 }).map((d) => d / 10), same: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(pair, { minLength: 12, maxLength: 40 }),
         fc.integer({ min: 2, max: 4 }),
@@ -54,10 +54,10 @@ describe('evaluateFoldVerification', () => {
     );
   });
 
-  it('interpolates the threshold between the two nearest false accept rates of the other folds', () => {
+  it('interpolates the threshold between the two nearest false accept rates of the other folds', async () => {
     // Within six steps of the thresholds, and never at one or at a share of a step that few pairs can give.
     const pair = fc.record({ distance: fc.nat(59).map((d) => (d + 0.37) / 10_000), same: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(pair, { minLength: 8, maxLength: 40 }),
         fc.integer({ min: 2, max: 4 }),

@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { evaluateIdentification } from '../src/index.ts';
 import { cosines, flat, ranking } from './support/naive.ts';
@@ -11,7 +11,7 @@ describe('evaluateIdentification', () => {
   it('matches a naive implementation, with ties and zero embeddings', async () => {
     const subjects = fc.array(row, { minLength: 2, maxLength: 6 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         subjects,
         fc.array(fc.tuple(row, fc.nat()), { minLength: 1, maxLength: 30 }),
         async (gallery, list) => {

@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { evaluateReIdentification } from '../src/index.ts';
 import { unitEmbeddings } from '../src/embeddings.ts';
@@ -27,7 +27,7 @@ describe('k-reciprocal re-ranking', () => {
   it("matches the paper's equations on dense matrices", async () => {
     const options = fc.record({ k1: fc.integer({ min: 1, max: 6 }), k2: fc.integer({ min: 1, max: 2 }) });
     await fc.assert(
-      fc.asyncProperty(rows(1), rows(2), options, async (queries, gallery, { k1, k2 }) => {
+      fc.property(rows(1), rows(2), options, async (queries, gallery, { k1, k2 }) => {
         const found = await reRanked(queries, gallery, k1, k2, 0.3);
         naive(queries, gallery, k1, k2, 0.3).forEach((expected, query) =>
           expected.forEach((distance, index) => expect(found[query]?.[index]).toBeCloseTo(-distance, 5)),

@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CameraEmbeddings, evaluateReIdentification } from '../src/index.ts';
 import { cosines, flat, ranking } from './support/naive.ts';
@@ -55,7 +55,7 @@ describe('evaluateReIdentification', () => {
     });
     const list = fc.array(seen, { minLength: 1, maxLength: 20 });
     await fc.assert(
-      fc.asyncProperty(list, list, async (queries, gallery) => {
+      fc.property(list, list, async (queries, gallery) => {
         const expected = naive(queries, gallery).map(({ relevance }) => relevance);
         fc.pre(expected.length > 0);
         const scores = await evaluateReIdentification({
@@ -96,7 +96,7 @@ describe('evaluateReIdentification', () => {
       camera: fc.integer({ min: 0, max: 1 }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(seen, { minLength: 1, maxLength: 4 }),
         fc.array(seen, { minLength: 1, maxLength: 9 }),
         async (queries, gallery) => {

@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   evaluateReIdentification,
@@ -18,7 +18,7 @@ const onCircle = (degrees: number): number[] => [
 describe('evaluateRetrieval', () => {
   it('matches a naive ranking, with ties, duplicates and zero rows, in blocks of any size', async () => {
     await fc.assert(
-      fc.asyncProperty(labelledRows, fc.integer({ min: 1, max: 80 }), async ({ rows, labels }, blockValues) => {
+      fc.property(labelledRows, fc.integer({ min: 1, max: 80 }), async ({ rows, labels }, blockValues) => {
         fc.pre(new Set(labels).size < labels.length);
         const dimension = rows[0]?.length ?? 0;
         const expected = naiveRetrieval(rows, labels);
@@ -94,7 +94,7 @@ describe('evaluateRetrieval', () => {
       cameras: all.map(({ camera }) => camera),
     }));
     await fc.assert(
-      fc.asyncProperty(list, list, async (queries, gallery) => {
+      fc.property(list, list, async (queries, gallery) => {
         const ks = [1, 2, 4, 8];
         const expected = await evaluateReIdentification({ queries, gallery, ks }).catch(() => null);
         fc.pre(expected !== null);

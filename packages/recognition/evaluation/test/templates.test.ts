@@ -1,5 +1,5 @@
 import { failure, naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { evaluateTemplatePairs, templateEmbeddings } from '../src/index.ts';
 import { flat } from './support/naive.ts';
@@ -19,8 +19,8 @@ const scaled = (row: number[], factor: number): number[] => row.map((value) => v
 const sum = (rows: number[][]): number[] => rows.reduce(([a = 0, b = 0], [c = 0, d = 0]) => [a + c, b + d], [0, 0]);
 
 describe('templateEmbeddings', () => {
-  it('averages each medium, sums the media and normalizes', () => {
-    fc.assert(
+  it('averages each medium, sums the media and normalizes', async () => {
+    await fc.assert(
       fc.property(images, fc.boolean(), fc.boolean(), (list, keepNorms, detects) => {
         const result = templateEmbeddings({
           embeddings: flat(list.map(({ row }) => row)),

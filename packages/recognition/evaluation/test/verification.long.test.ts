@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { evaluateVerification, rocAuc, rocOfScores, tarAtFar } from '../src/index.ts';
 import { cosines, flat, naiveAuc, naiveTar, naiveTarAtMost } from './support/naive.ts';
@@ -11,24 +11,24 @@ const scored = fc
   .map((pairs) => ({ scores: pairs.map(({ score }) => score), same: pairs.map(({ same }) => same) }));
 
 describe('ROC of listed pairs', () => {
-  it('has the area that comparing every same pair with every different one gives, ties as half', () => {
-    fc.assert(
+  it('has the area that comparing every same pair with every different one gives, ties as half', async () => {
+    await fc.assert(
       fc.property(scored, ({ scores, same }) => {
         expect(rocAuc(rocOfScores(scores, same))).toBeCloseTo(naiveAuc(scores, same), 12);
       }),
     );
   });
 
-  it('has the TAR of the best threshold whose FAR stays at or below the target', () => {
-    fc.assert(
+  it('has the TAR of the best threshold whose FAR stays at or below the target', async () => {
+    await fc.assert(
       fc.property(scored, fc.constantFrom(0.01, 0.1, 0.25, 1 / 3, 0.5, 1), ({ scores, same }, far) => {
         expect(tarAtFar(rocOfScores(scores, same), far).tar).toBe(naiveTarAtMost(scores, same, far));
       }),
     );
   });
 
-  it('has the TAR that each other rule reads off the list of all points', () => {
-    fc.assert(
+  it('has the TAR that each other rule reads off the list of all points', async () => {
+    await fc.assert(
       fc.property(scored, fc.integer({ min: 1, max: 60 }), ({ scores, same }, sixtieths) => {
         const [curve, far] = [rocOfScores(scores, same), sixtieths / 60];
         for (const rule of ['linear', 'nearest', 'nearest-corner'] as const) {
@@ -74,7 +74,7 @@ describe('ROC of listed pairs', () => {
 describe('evaluateVerification', () => {
   it('equals the list of all pairs', async () => {
     await fc.assert(
-      fc.asyncProperty(labelledRows, fc.integer({ min: 1, max: 60 }), async ({ rows, labels }, blockValues) => {
+      fc.property(labelledRows, fc.integer({ min: 1, max: 60 }), async ({ rows, labels }, blockValues) => {
         const classes = new Set(labels).size;
         fc.pre(classes > 1 && classes < labels.length);
         const similarity = cosines(rows, rows);

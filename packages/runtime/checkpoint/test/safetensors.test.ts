@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { tensor } from '@circlet/testing/checkpoint-content';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure, naming } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readSafetensors, type TensorMap, writeSafetensors } from '../src/index.ts';
 
@@ -57,7 +57,7 @@ describe('safetensors', () => {
     await using folder = await temporaryFolder();
     let file = 0;
     await fc.assert(
-      fc.asyncProperty(fc.uniqueArray(entry, { selector: ({ name }) => name }), async (entries) => {
+      fc.property(fc.uniqueArray(entry, { selector: ({ name }) => name }), async (entries) => {
         const path = join(folder.path, String(file++));
         const tensors = new Map(entries.map(({ name, values }) => [name, { shape: [1, values.length], values }]));
         const digest = await writeSafetensors(path, tensors);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { fitPixels } from '../src/index.ts';
@@ -26,7 +26,7 @@ describe('fitPixels', () => {
       seed: fc.integer(),
     });
     await fc.assert(
-      fc.asyncProperty(cases, async ({ width, height, to, fit, kernel, seed }) => {
+      fc.property(cases, async ({ width, height, to, fit, kernel, seed }) => {
         const values = noise(width * height * 3, seed);
         const raw = { raw: { width, height, channels: 3 as const } };
         const theirs = await sharp(values, raw).resize(to.width, to.height, { fit, kernel }).raw().toBuffer();

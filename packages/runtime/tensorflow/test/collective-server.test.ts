@@ -1,6 +1,6 @@
 // The graph's queues and tensors are replaced here, so that a seeded test can decide the order of all events.
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import type { Pointer } from '../src/c-api/declarations.ts';
 import type { CollectiveNode } from '../src/compile/collective-graph.ts';
@@ -97,13 +97,13 @@ const anyOp = fc.record({
 });
 const anyRun = fc.record({
   ops: fc.array(anyOp, { minLength: 1, maxLength: 12, size: 'max' }),
-  choices: fc.infiniteStream(fc.noBias(fc.nat())),
+  choices: fc.iterator(fc.noBias(fc.nat())),
   fault: fc.constantFrom('none', 'abort', 'error'),
   faultAt: fc.nat(15),
 });
 
 it("serves each lane's ops in order, and frees each tensor once, after its op, in any order of events", async () => {
-  const property = fc.asyncProperty(anyRun, async ({ ops, choices, fault, faultAt }) => {
+  const property = fc.property(anyRun, async ({ ops, choices, fault, faultAt }) => {
     const aborting = new AbortController();
     const run = served(ops, aborting.signal);
     let hasFault = false;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Matrix, minimalFiltering, transposed } from '../src/winograd/cook-toom.ts';
 
@@ -10,11 +10,11 @@ function times(matrix: Matrix, vector: readonly number[]): number[] {
 const point = fc.integer({ min: -16, max: 16 }).map((eighths) => eighths / 8);
 const cells = (length: number) => fc.array(fc.integer({ min: -9, max: 9 }), { minLength: length, maxLength: length });
 
-it('gives M outputs of a filter of three from M + 2 products, for any points', () => {
+it('gives M outputs of a filter of three from M + 2 products, for any points', async () => {
   const cases = fc
     .uniqueArray(point, { minLength: 3, maxLength: 6 })
     .chain((points) => fc.tuple(fc.constant(points), cells(points.length + 1), cells(3)));
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ([points, inputs, filter]) => {
       const { tile, input, filter: ofFilter, output } = minimalFiltering(points);
       const ofInputs = times(input, inputs);

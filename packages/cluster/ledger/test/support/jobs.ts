@@ -1,5 +1,5 @@
 import { GLOBAL_BATCH, Job, recipeOf } from '@circlet/testing/ledger';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const TOTAL = 20;
 export const recipe = recipeOf(TOTAL);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Cluster, Exchange, Strategy } from '../../src/index.ts';
 import type { StepProfile } from '../../src/profile.ts';
 

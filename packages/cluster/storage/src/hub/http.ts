@@ -157,6 +157,7 @@ async function send<T>(
   const followRedirects = async (): Promise<Response> => {
     dispatcher = new EnvHttpProxyAgent({
       ...proxySettingsFor(new URL(firstUrl).hostname, proxies),
+      allowH2: false, // Its window of 256 KiB would limit the speed of a distant server.
       connectTimeout: timeoutMs,
       headersTimeout: timeoutMs,
       bodyTimeout: timeoutMs,

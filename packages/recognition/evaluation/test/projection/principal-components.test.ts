@@ -1,5 +1,5 @@
 import { failure } from '@circlet/testing/matchers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { principalComponents } from '../../src/projection/principal-components.ts';
 
@@ -14,8 +14,8 @@ describe('principalComponents', () => {
     expect(shares[1]).toBeCloseTo(0.2, 9);
   });
 
-  it('gives axes at right angles, the first with no less variance, and distances no longer than they were', () => {
-    fc.assert(
+  it('gives axes at right angles, the first with no less variance, and distances no longer than they were', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(fc.float({ min: -100, max: 100, noNaN: true }), { minLength: 4, maxLength: 4 }), {
           minLength: 3,

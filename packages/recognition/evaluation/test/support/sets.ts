@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Rows of small whole numbers, so that ties, duplicates and zero rows are common, with few classes. */
 export const labelledRows: fc.Arbitrary<{ rows: number[][]; labels: number[] }> = fc

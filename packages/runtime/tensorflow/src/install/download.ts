@@ -39,6 +39,7 @@ export async function downloadPinnedWheel(
   try {
     agent = new EnvHttpProxyAgent({
       ...proxySettingsFor(index.url.hostname, proxies),
+      allowH2: false, // Its window of 256 KiB would limit the speed of a distant server.
       connect: tls,
       requestTls: tls,
       proxyTls: tls,
@@ -51,7 +52,7 @@ export async function downloadPinnedWheel(
     );
     const get = async (url: URL): Promise<Dispatcher.ResponseData> => {
       const headers = { accept: 'text/html, */*;q=0.1', ...(url.origin === index.url.origin && index.headers) };
-      const response = await request(url, { dispatcher, headers, signal });
+      const response = await request(url, { dispatcher, headers, signal: signal ?? null });
       // A body that nobody reads ends with an error when the connection is closed.
       response.body.on('error', () => undefined);
       if (response.statusCode === 200) return response;

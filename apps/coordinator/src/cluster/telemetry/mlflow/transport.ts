@@ -29,8 +29,7 @@ export function mlflowTransport(server: URL, env: NodeJS.ProcessEnv): Transport 
   return async (url, options) => {
     // Node's own fetch ignores the proxy variables. The import is late because most runs have no MLflow.
     const { EnvHttpProxyAgent, request } = (await import('undici')).default;
-    // Many proxies open tunnels only to port 443, so plain HTTP does not ask for one.
-    dispatcher ??= new EnvHttpProxyAgent({ ...proxies, connect: tls, requestTls: tls, proxyTunnel: false });
+    dispatcher ??= new EnvHttpProxyAgent({ ...proxies, connect: tls, requestTls: tls });
     const method = options.body === null ? 'GET' : 'POST';
     const { statusCode, body } = await request(url, { ...options, method, dispatcher });
     return { status: statusCode, text: await body.text(), proxyHint };
