@@ -34,7 +34,7 @@ it.each([
   ['compare a.jpg b.jpg --model=package.json', true], // It starts a worker process.
   ['explain-env', false],
 ])('circlet %s under Bun says that it needs Node: %s', (command, needsNode) => {
-  const pose = posingAs({ bun: '1.0.0', node: '24.0.0' });
+  const pose = posingAs({ bun: '1.0.0' });
   const { status, stderr } = spawnSync(process.execPath, [pose, programPath('coordinator'), ...command.split(' ')], {
     encoding: 'utf8',
   });

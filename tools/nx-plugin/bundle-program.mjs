@@ -7,7 +7,7 @@ import { build } from 'esbuild';
  * These packages stay external: most look for add-ons or other files beside themselves, and a process may have only one
  * tfjs-core.
  */
-const EXTERNAL = /^(?:koffi|libsql(?:\/promise)?|pg|pino|sharp|zeromq|@tensorflow\/.*)$/;
+const EXTERNAL = /^(?:koffi|pg|pino|sharp|zeromq|@tensorflow\/.*)$/;
 
 /** It captures the name of a file's project, and the file's path below `src` or `dist`. */
 const WORKSPACE_FILE =

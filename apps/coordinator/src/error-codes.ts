@@ -431,7 +431,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Check the free memory, and lower `maxBatch`. The next call starts another process.',
   },
   CIRCLET_NEEDS_NODE: {
-    cause: 'Bun, Deno or a Node before version 26 ran a command or a function that needs TensorFlow or ZeroMQ.',
+    cause: 'Node is older than version 26, or Bun or Deno ran a command or a function that needs TensorFlow or ZeroMQ.',
     remedy: 'Run the program with Node 26.',
   },
   CIRCLET_OPS_INPUT: {

@@ -6,7 +6,7 @@ export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
 export { openMemoryFile, openNameless } from './crash-record.ts';
-export { assertNode } from './needs-node.ts';
+export { assertNode, assertNodeVersion } from './needs-node.ts';
 export { childEnvironment, runNode, spawnNode, startThread } from './node-children.ts';
 export { holderOf, type LockRecord, type LockStore, takeLock, Tenure, watchLock, type WatchedLock } from './lease.ts';
 export { hostAndPort, isLocalEndpoint, isLoopback } from './advertised-host.ts';

@@ -13,6 +13,11 @@ export function assertNode(what: string): void {
       `${what} needs Node.js, because its native libraries do not work under ${runtime}. Run the program with node.`,
     );
   }
+  assertNodeVersion(what);
+}
+
+/** Bun and Deno pass if they imitate Node 26. @throws NeedsNodeError */
+export function assertNodeVersion(what: string): void {
   if (parseInt(process.versions.node) < 26)
     throw new NeedsNodeError(`${what} needs Node 26 or later, but this is ${process.version}. Install Node 26.`);
 }

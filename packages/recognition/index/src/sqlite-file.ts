@@ -1,25 +1,23 @@
 // The connection to an index's SQLite file: its settings, transactions and errors.
-//
-// The file is attached to a database in memory, because libsql keeps a closed connection's descriptor until its
-// statements are garbage collected, whereas DETACH closes it at once. Attaching it again also drops SQLite's cache,
-// which is wrong after a backup has been copied over the file.
+import { once } from 'node:events';
 import { mkdirSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, extname } from 'node:path';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@circlet/common';
-import type Database from 'libsql';
-import { IndexBusyError, IndexError, IndexFormatError, IndexStorageError, IndexUnavailableError } from './errors.ts';
+import { assertNodeVersion, startThread } from '@circlet/common/internal';
+import { IndexBusyError, IndexError, IndexFormatError, IndexStorageError } from './errors.ts';
 import { LOCK_TIMEOUT_MS } from './store.ts';
 
 export type Row = Readonly<Record<string, unknown>>;
 
 export interface SqliteFile {
-  /** Runs one statement inside `read` or `write`, and returns its rows. Blobs arrive as ArrayBuffers. */
+  /** Runs one statement inside `read` or `write`, and returns its rows. Each blob is a Uint8Array with a buffer of its own. */
   query(sql: string, ...parameters: (string | number | Uint8Array | null)[]): Row[];
   read<Result>(work: () => Result): Promise<Result>;
   /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
   write<Result>(work: () => Result): Promise<Result>;
-  /** Rewrites the file without its unused space, in another thread. Other calls wait. */
+  /** Rewrites the file without its unused space. Other calls wait. */
   vacuum(waitsForLock: boolean): Promise<void>; // On a locked file, it fails after 60 s if it waits, else after 20 ms.
   /** Writes a consistent copy to a new file, in another thread. */
   copyTo(target: string): Promise<void>;
@@ -32,47 +30,52 @@ export interface SqliteFile {
  * A rollback journal is deleted at each commit, whereas a write-ahead log would keep removed items. With the default
  * pages of 4 KiB, a vector of 512 dimensions would take a page of its own.
  */
-const SETTINGS = `PRAGMA store.page_size = 32768; PRAGMA store.journal_mode = DELETE; PRAGMA store.synchronous = EXTRA;
+const SETTINGS = `PRAGMA page_size = 32768; PRAGMA journal_mode = DELETE; PRAGMA synchronous = EXTRA;
   PRAGMA fullfsync = ON; PRAGMA secure_delete = ON; PRAGMA temp_store = FILE`;
 
 /** SQLite's wait for a lock blocks the event loop, so it is short and is repeated. */
 const BLOCKING_WAIT_MS = 20;
+/** A VACUUM of a smaller file takes less time than starting a thread. */
+const MIN_THREAD_BYTES = 2 ** 22;
 const [SQLITE_BUSY, SQLITE_CORRUPT, SQLITE_NOTADB] = [5, 11, 26];
 
-export async function openSqliteFile(path: string): Promise<SqliteFile> {
-  const { default: Connection } = await import('libsql').catch((cause: unknown) => {
-    throw new IndexUnavailableError(
-      `An index in a folder needs libsql's build for ${process.platform} on ${process.arch}, which cannot be loaded. Install Circlet again without --omit=optional, or use a postgres:// URL.`,
-      { cause },
-    );
-  });
-  let database: Database.Database;
+export function openSqliteFile(path: string): SqliteFile {
+  assertNodeVersion('An index');
   try {
     // The files may hold people's faces, so only their owner can enter a new folder.
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    database = new Connection(':memory:');
-    database.exec(`PRAGMA busy_timeout = ${BLOCKING_WAIT_MS}`);
   } catch (cause) {
     throw storageError(path, cause);
   }
-  const statements = new Map<string, Database.Statement>();
-  const attachSql = `ATTACH ${quoted(path)} AS store`;
-
-  let isAttached = false;
+  let database: DatabaseSync | undefined;
+  let isClosed = false;
+  const statements = new Map<string, StatementSync>();
   /** The file's inode, size and change time after this connection's last transaction. It is null before the first. */
   let lastStamp: FileStamp | null = null;
-  function attachIfChanged(): void {
+  /** A new connection has no cache, which would be wrong after a backup has been copied over the file. */
+  function connection(): DatabaseSync {
+    if (isClosed) throw new Error('the index is closed');
     const currentStamp = stampOf(path);
     if (currentStamp === null && lastStamp !== null) {
       throw new IndexFormatError(`${path} has been moved or deleted. Put it back, or open it at its new place.`);
     }
-    if (currentStamp !== null && currentStamp.text === lastStamp?.text) return;
-    if (isAttached) database.exec('DETACH store');
-    isAttached = false;
-    database.exec(attachSql);
-    isAttached = true;
-    database.exec(SETTINGS);
+    if (database !== undefined && currentStamp?.text === lastStamp?.text) return database;
+    disconnect();
+    const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
+    database = new DatabaseSync(path, { timeout: BLOCKING_WAIT_MS });
+    try {
+      database.exec(SETTINGS);
+    } catch (error) {
+      disconnect();
+      throw error;
+    }
     lastStamp = currentStamp ?? stampOf(path);
+    return database;
+  }
+  function disconnect(): void {
+    statements.clear();
+    database?.close();
+    database = undefined;
   }
 
   let queueTail: Promise<unknown> = Promise.resolve();
@@ -83,14 +86,13 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
   }
   function enqueue<Result>(call: () => Promise<Result>): Promise<Result> {
     const result = queueTail.then(call);
-    // Other work gets a turn between two calls. So do libsql's finalisers, which free the memory of each query.
+    // Other work gets a turn between two calls.
     queueTail = Promise.allSettled([result]).then(() => nextTurn());
     return result;
   }
   async function repeatWhileLocked<Result>(attempt: () => Result, deadlineMs: number): Promise<Result> {
     for (;;) {
       try {
-        attachIfChanged();
         return attempt();
       } catch (cause) {
         if (cause instanceof IndexError) throw cause;
@@ -103,66 +105,61 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
     }
   }
   function transaction<Result>(begin: string, work: () => Result): Result {
+    const database = connection();
     try {
       database.exec(begin);
       const result = work();
       database.exec('COMMIT');
       return result;
     } finally {
-      if (database.inTransaction) database.exec('ROLLBACK');
+      if (database.isTransaction) database.exec('ROLLBACK');
     }
   }
 
-  /** Runs a statement on a connection of its own, which libsql serves from another thread. */
   async function execInThread(sql: string, waitMs: number): Promise<void> {
-    const { default: ThreadConnection } = await import('libsql/promise');
-    const connection = new ThreadConnection(':memory:', {});
-    try {
-      await connection.exec(`PRAGMA busy_timeout = ${waitMs}; ${attachSql}; ${SETTINGS}; ${sql}`);
-    } finally {
-      connection.close();
-    }
+    const entry = new URL(`vacuum-thread${extname(import.meta.url)}`, import.meta.url);
+    await once(startThread(entry, { workerData: { path, timeout: waitMs, sql: `${SETTINGS}; ${sql}` } }), 'exit');
   }
 
   return {
     query(sql, ...parameters) {
-      const statement = statements.get(sql) ?? database.prepare(sql);
+      const statement = statements.get(sql) ?? (database as DatabaseSync).prepare(sql);
       statements.set(sql, statement);
-      if (sql.startsWith('SELECT')) return statement.all(parameters) as Row[];
-      statement.run(parameters);
-      return [];
+      return statement.all(...parameters);
     },
     // `read` and `write` take their lock first, so that no later statement waits. The PRAGMA takes the read lock.
     read: (work) =>
       enqueueWithRetries(() =>
-        transaction('BEGIN; PRAGMA store.schema_version', () => {
+        transaction('BEGIN; PRAGMA schema_version', () => {
           const result = work();
           // A copy over the file ignores the lock, and the result may then mix the old file with the new one.
           if (stampOf(path)?.text === lastStamp?.text) return result;
-          // SQLITE_BUSY makes `repeatWhileLocked` attach the file again and retry.
-          throw Object.assign(new Error('the file has changed'), { rawCode: SQLITE_BUSY });
+          // SQLITE_BUSY makes `repeatWhileLocked` open the file again and retry.
+          throw Object.assign(new Error('the file has changed'), { errcode: SQLITE_BUSY });
         }),
       ),
     write: (work) =>
       enqueueWithRetries(() => {
         const result = transaction('BEGIN EXCLUSIVE', work);
         const currentStamp = stampOf(path);
-        // This connection's own write needs no new ATTACH, but a file that was replaced meanwhile does.
+        // This connection's own write needs no new connection, but a file that was replaced meanwhile does.
         if (currentStamp?.inode === lastStamp?.inode) lastStamp = currentStamp;
         return result;
       }),
     vacuum: (waitsForLock) =>
-      enqueue(() => execInThread('VACUUM store', waitsForLock ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS)),
+      enqueue(() => {
+        const waitMs = waitsForLock ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS;
+        if (statSync(path).size >= MIN_THREAD_BYTES) return execInThread('VACUUM', waitMs);
+        return repeatWhileLocked(() => connection().exec('VACUUM'), performance.now() + waitMs);
+      }),
     copyTo: (target) =>
-      execInThread(`VACUUM store INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
+      execInThread(`VACUUM INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
         throw storageError(target, cause);
       }),
     stamp: () => lastStamp?.text ?? '',
     close() {
-      if (isAttached) database.exec('DETACH store');
-      isAttached = false;
-      statements.clear();
-      database.close();
+      isClosed = true;
+      disconnect();
     },
   };
 }
@@ -183,7 +180,7 @@ function quoted(text: string): string {
 
 /** SQLite's extended result codes hold the primary code in their low byte. */
 function primaryCode(error: unknown): number {
-  return ((error as { rawCode?: number }).rawCode ?? 0) & 0xff;
+  return ((error as { errcode?: number }).errcode ?? 0) & 0xff;
 }
 
 function storageError(path: string, cause: unknown): IndexError {

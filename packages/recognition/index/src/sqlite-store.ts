@@ -1,4 +1,4 @@
-// The embedded store: one SQLite file, attached as `store`, whose vectors are searched exactly in memory.
+// The embedded store: one SQLite file, whose vectors are searched exactly in memory.
 // `Store` documents the methods. These are the tables:
 // - `items`, `vectors` and, optionally, `images` have a row for each enrolled image. `former_label` lists its
 //   earlier labels. One that ends in MOVE_MARK is a label that the item was moved out of, not one that was renamed.
@@ -22,7 +22,7 @@ import type { FlatSearch } from './flat-search.ts';
 import { openSqliteFile, type Row, type SqliteFile } from './sqlite-file.ts';
 import { assertUnused, SQLITE_FILE, writeBackup } from './sqlite-folder.ts';
 import { sqliteTables, VECTORS_TABLE } from './sqlite-tables.ts';
-import { vectorCache } from './sqlite-vector-cache.ts';
+import { vectorCache, vectorOf } from './sqlite-vector-cache.ts';
 import {
   assertSameModel,
   formerLabelsSql,
@@ -61,7 +61,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     if (createFor === null) throw noIndexError(location);
     assertUnused(location);
   }
-  const file = await openSqliteFile(path);
+  const file = openSqliteFile(path);
   const { query } = file;
   const tables = sqliteTables(file, location);
   const { number: queryNumber, relativeOf, itemOf, modelJson, state } = tables;
@@ -100,7 +100,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   const selectPhotos = (condition: string, ...values: (string | number)[]): Promise<PhotoRow[]> =>
     file.read(() => {
-      if (queryNumber("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
+      if (queryNumber("SELECT count(*) FROM sqlite_schema WHERE name = 'photos'") === 0) return [];
       return query(`SELECT * FROM photos WHERE ${condition}`, ...values) as (Row & PhotoRow)[];
     });
 
@@ -252,33 +252,33 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
             FROM items WHERE label IN (SELECT value FROM json_each(?))
           ) JOIN items USING (id) JOIN vectors USING (id) WHERE age <= ? OR ${HAS_ID} ORDER BY id DESC`;
         return query(sql, JSON.stringify(labels), limit, JSON.stringify(ids)).map((row) =>
-          parseLabelledVector(row, new Float32Array(row['vector'] as ArrayBuffer)),
+          parseLabelledVector(row, vectorOf(row)),
         );
       }),
     image: (id) =>
       file.read(() => {
         const [row] = query('SELECT image FROM images WHERE id = ? AND image IS NOT NULL', id);
-        return row === undefined ? null : Buffer.from(row['image'] as ArrayBuffer);
+        return row === undefined ? null : Buffer.from((row['image'] as Uint8Array).buffer);
       }),
     fingerprints: (ids) =>
       file.read(() => {
         const sql = `SELECT id, fingerprint FROM images WHERE fingerprint IS NOT NULL AND ${HAS_ID}`;
         const rows = query(sql, JSON.stringify(ids));
-        return new Map(rows.map(({ id, fingerprint }) => [id as number, new Uint8Array(fingerprint as ArrayBuffer)]));
+        return new Map(rows.map(({ id, fingerprint }) => [id as number, fingerprint as Uint8Array]));
       }),
     pictures: (ids) => file.read(() => parsePictures(selectRows({ ids }))),
     sample: (size) =>
       file.read(() =>
         query(
           `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql('items', size)}) JOIN items USING (id) JOIN vectors USING (id) ORDER BY id`,
-        ).map((row) => ({ ...itemOf(row), vector: new Float32Array(row['vector'] as ArrayBuffer) })),
+        ).map((row) => ({ ...itemOf(row), vector: vectorOf(row) })),
       ),
     async replaceVectors(model, vectors) {
       const isReplaced = await writeRevision(() => {
         const ids = query('SELECT id FROM items WHERE label IS NOT NULL ORDER BY id').map(({ id }) => id as number);
         if (!ids.every((id) => vectors.has(id))) return false;
         query('DROP TABLE vectors');
-        query(`CREATE TABLE store.${VECTORS_TABLE}`);
+        query(`CREATE TABLE ${VECTORS_TABLE}`);
         for (const id of ids) query('INSERT INTO vectors VALUES (?, ?)', id, bytesOf(vectors.get(id) as Float32Array));
         query('UPDATE state SET model = ?, changes = changes + count', modelJson(model));
         query('UPDATE scores SET json = NULL');
@@ -303,7 +303,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     photosOf: (digests) => selectPhotos('digest IN (SELECT value FROM json_each(?))', JSON.stringify(digests)),
     writePhotos: (rows) =>
       writeRevision(() => {
-        query('CREATE TABLE IF NOT EXISTS store.photos (digest TEXT PRIMARY KEY, json TEXT)');
+        query('CREATE TABLE IF NOT EXISTS photos (digest TEXT PRIMARY KEY, json TEXT)');
         for (const { digest, json } of rows) query('REPLACE INTO photos VALUES (?, ?)', digest, json);
         query('UPDATE state SET edits = edits + ?', rows.length);
       }),

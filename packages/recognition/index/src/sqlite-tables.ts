@@ -1,4 +1,4 @@
-// Creates, migrates and reads the tables of an index's SQLite file, which is attached under the schema name `store`.
+// Creates, migrates and reads the tables of an index's SQLite file.
 //
 // The path of an image or model is stored twice: absolute, and relative to the index's folder. The file is thus found
 // whether the index was moved alone or together with it.
@@ -56,7 +56,7 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     return { ...parsed, model: { ...model, source: currentPath(location, model.source, relativeSource) } };
   }
 
-  const isEmpty = (): boolean => queryNumber('SELECT count(*) FROM store.sqlite_schema') === 0;
+  const isEmpty = (): boolean => queryNumber('SELECT count(*) FROM sqlite_schema') === 0;
   const version = (): number => queryNumber('SELECT version FROM state');
 
   function migrate(): void {
@@ -73,7 +73,7 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     for (const column of ['region', 'former_label', 'relative_path']) query(`ALTER TABLE items ADD ${column} TEXT`);
     query('ALTER TABLE state ADD edits INTEGER DEFAULT 0');
     // Each write appends a random token. A process that misses a token it has seen knows that a backup was restored.
-    query('CREATE TABLE store.history (sequence INTEGER PRIMARY KEY, token TEXT)');
+    query('CREATE TABLE history (sequence INTEGER PRIMARY KEY, token TEXT)');
     query('INSERT INTO history (token) VALUES (?)', randomUUID());
     const rows = query('SELECT id, path FROM items WHERE path IS NOT NULL');
     for (const { id, path } of rows) {
@@ -88,7 +88,7 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     if (model === null) throw noIndexError(location);
     await file.write(() => {
       if (!isEmpty()) return; // Another process has created the tables meanwhile.
-      for (const table of TABLES) query(`CREATE TABLE store.${table}`);
+      for (const table of TABLES) query(`CREATE TABLE ${table}`);
       // The state starts at version 1, with the model, no target, and all counters at 0.
       query('INSERT INTO state VALUES (1, ?, 0, 0, 0, NULL, 0)', modelJson(model));
       query('INSERT INTO scores VALUES (NULL)');

@@ -4,7 +4,7 @@
 // That fails if the file is replaced by a backup. So each change of the items appends a random token to the table
 // `history`. If the last token that the cache saw is gone, it starts over.
 import { type FlatSearch, flatSearch } from './flat-search.ts';
-import type { SqliteFile } from './sqlite-file.ts';
+import type { Row, SqliteFile } from './sqlite-file.ts';
 import type { StoredModel } from './store.ts';
 
 /** Vectors are loaded this many values at a time, and other work gets a turn in between. */
@@ -48,9 +48,9 @@ export function vectorCache(file: SqliteFile, hasHistory: () => boolean, numRemo
     const pageSize = Math.ceil(LOAD_VALUES / dimension);
     const sql = 'SELECT * FROM vectors WHERE id > ? AND vector IS NOT NULL ORDER BY id LIMIT ?';
     const added = query(sql, cached.lastId, pageSize);
-    for (const { id, vector } of added) {
-      cached.lastId = id as number;
-      cached.search.add(cached.lastId, new Float32Array(vector as ArrayBuffer));
+    for (const row of added) {
+      cached.lastId = row['id'] as number;
+      cached.search.add(cached.lastId, vectorOf(row));
     }
     return added.length < pageSize ? cached.search : null;
   }
@@ -67,4 +67,8 @@ export function vectorCache(file: SqliteFile, hasHistory: () => boolean, numRemo
   }
 
   return { catchUp, clear: () => (cached = null) };
+}
+
+export function vectorOf({ vector }: Row): Float32Array {
+  return new Float32Array((vector as Uint8Array).buffer);
 }

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { keyedRandom } from '@circlet/data';
 import { temporaryFolder } from '@circlet/testing/folders';
-import Database from 'libsql';
 import { expect, it } from 'vitest';
 import { openIndex } from '../src/index.ts';
 import { photo, randomVector, range, vectorModel } from './support/inputs.ts';
@@ -24,9 +24,10 @@ it('leaves no byte of a removed item in any file', async () => {
     );
     const ids = await index.addAll(items);
     await index.calibrate();
-    const database = new Database(join(location, 'index.sqlite'));
+    const database = new DatabaseSync(join(location, 'index.sqlite'));
     for (const [at, { label, metadata, image }] of items.entries()) {
-      const { vector } = database.prepare('SELECT vector FROM vectors WHERE id = ?').get(ids[at]) as { vector: Buffer };
+      const row = database.prepare('SELECT vector FROM vectors WHERE id = ?').get(ids[at] as number);
+      const vector = Buffer.from(row?.['vector'] as Uint8Array);
       const parts = [
         Buffer.from(label),
         Buffer.from(metadata.note.split('>')[0] + '>'),

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync } from 'node:zlib';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
-import Database from 'libsql';
 import { expect, it } from 'vitest';
 import { openIndex } from '../src/index.ts';
 import { photo, pixelModel, randomVector, range, tagged, vectorModel, view, views } from './support/inputs.ts';
@@ -17,7 +17,7 @@ it('reads a file of format 1 as it is, and migrates it whole at the first change
   await using folder = await temporaryFolder();
   const file = join(folder.path, 'index.sqlite');
   writeFileSync(file, FORMAT_1);
-  const database = new Database(file);
+  const database = new DatabaseSync(file);
   const rows = database.prepare('SELECT id, label, path, digest FROM items WHERE label IS NOT NULL').all();
   database.close();
   await using index = await openIndex(folder.path, { onWarning: () => undefined });
@@ -49,7 +49,7 @@ it('migrates a file of format 2, and knows its photos after they are tagged', as
     writeFileSync(at(name), bytes, 'latin1');
   }
   // A lone photo has only an absolute path.
-  const database = new Database(at('index/index.sqlite'));
+  const database = new DatabaseSync(at('index/index.sqlite'));
   database.prepare(`UPDATE photos SET json = replace(json, '/tmp/album', ?)`).run(folder.path);
   database.close();
   const unchanged = readFileSync(at('index/index.sqlite'));

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { failure } from '@circlet/testing/matchers';
-import Database from 'libsql';
 import { afterAll, expect, it, vi } from 'vitest';
 import { flatSearch } from '../src/flat-search.ts';
 import { isIndex, openIndex } from '../src/index.ts';
@@ -20,7 +20,7 @@ storeSuite(newLocation);
 it('waits for another writer without blocking the event loop', async () => {
   const location = newLocation();
   await using index = await openIndex(location, { model: vectorModel(4) });
-  const other = new Database(join(location, 'index.sqlite'));
+  const other = new DatabaseSync(join(location, 'index.sqlite'));
   other.exec('BEGIN EXCLUSIVE');
   const calls = Promise.all([index.add([1, 0, 0, 0], { label: 'a' }), index.list({ label: 'b' })]);
   expect(await Promise.race([calls, new Promise((resolve) => setTimeout(resolve, 100, 'waiting'))])).toBe('waiting');
@@ -32,9 +32,9 @@ it('waits for another writer without blocking the event loop', async () => {
 it('tries a lock for only the first of many waiting calls, and keeps their order', async () => {
   const location = newLocation();
   await using index = await openIndex(location, { model: vectorModel(4) });
-  const other = new Database(join(location, 'index.sqlite'));
+  const other = new DatabaseSync(join(location, 'index.sqlite'));
   other.exec('BEGIN EXCLUSIVE');
-  const exec = vi.spyOn(Database.prototype, 'exec');
+  const exec = vi.spyOn(DatabaseSync.prototype, 'exec');
   const ids = Promise.all(range(0, 20).map(() => index.add([1, 0, 0, 0], { label: 'a' })));
   while (exec.mock.calls.length === 0) await nextTurn();
   expect(exec.mock.calls.filter(([sql]) => sql.startsWith('BEGIN'))).toHaveLength(1);
@@ -42,6 +42,17 @@ it('tries a lock for only the first of many waiting calls, and keeps their order
   other.exec('COMMIT');
   other.close();
   expect(await ids).toEqual(range(1, 21));
+});
+
+it('compacts a large file without blocking the event loop', async () => {
+  const location = newLocation();
+  await using index = await openIndex(location, { model: vectorModel(4096) });
+  await index.addAll(range(0, 300).map((key) => ({ vector: randomVector(4096, key), label: String(key) })));
+  using exec = vi.spyOn(DatabaseSync.prototype, 'exec');
+  await index.remove(range(3, 301));
+  expect(exec).not.toHaveBeenCalledWith('VACUUM');
+  expect(statSync(join(location, 'index.sqlite')).size).toBeLessThan(2 ** 20);
+  expect(await index.list()).toMatchObject([{ label: '0' }, { label: '1' }]);
 });
 
 it('refuses a folder of other files, a damaged file and a newer format', async () => {
@@ -57,7 +68,7 @@ it('refuses a folder of other files, a damaged file and a newer format', async (
   await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT', file));
   writeFileSync(file, '');
   await (await openIndex(location, options)).close();
-  const database = new Database(file);
+  const database = new DatabaseSync(file);
   database.exec('UPDATE state SET version = 99');
   database.close();
   await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT', 99));

@@ -26,7 +26,8 @@ export function shareModulesWith(file: string): void {
   // On its first use, that backend would advise installing tfjs-node.
   tf.findBackend('cpu').firstUse = false;
   loadModelsFromDisk(tf.io); // This registers a handler with which `tf.loadLayersModel` can read local files.
-  Module.registerHooks({ resolve: resolveHook(tf.version_core) });
+  // Bun has no such hooks.
+  Module.registerHooks?.({ resolve: resolveHook(tf.version_core) });
 }
 
 /**
