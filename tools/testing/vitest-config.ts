@@ -61,6 +61,8 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
       // Test files share a process, because importing the modules anew for each file costs more than the tests do. A file must
       // therefore restore whatever global state it changes, start TensorFlow with `testRuntime`, and not use `vi.mock`.
       isolate: false,
+      // Vitest would forget a spy's calls at the start of each test, also those that a hook or a concurrent test has caused.
+      clearMocks: false,
       server: { deps: { external: [BUILT_FILE] } },
       globalSetup: [fileURLToPath(new URL('../nx-plugin/generate-protobuf.mjs', import.meta.url))],
       include: ['test/**/*.test.ts'],

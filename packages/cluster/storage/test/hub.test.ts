@@ -9,8 +9,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer } from 'node:http';
-import { connect } from 'node:net';
+import { createServer, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownerTag } from '@circlet/common/shared-cache';
@@ -286,21 +285,19 @@ describe('HubModel', () => {
   });
 
   it('goes through the proxy, except for the hosts of NO_PROXY', async () => {
-    const tunnels: number[] = [];
-    const proxy = createServer().listen(0, '127.0.0.1');
-    proxy.on('connect', (request, client) => {
-      const port = Number(request.url?.split(':')[1]);
-      tunnels.push(port);
-      const server = connect(port, '127.0.0.1', () => client.write('HTTP/1.1 200 OK\r\n\r\n'));
-      server.pipe(client).pipe(server);
-      for (const socket of [server, client]) socket.on('error', () => undefined).on('close', () => server.destroy());
-    });
+    const asked = new Set<string>();
+    const proxy = createServer(({ url = '', method, headers }, response) => {
+      asked.add(new URL(url).port);
+      request(url, { method, headers }, (answer) =>
+        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+      ).end();
+    }).listen(0, '127.0.0.1');
     await once(proxy, 'listening');
     const { host, port } = new URL(hub.endpoint);
     expectWeights(await open(undefined, { HTTP_PROXY: originOf(proxy), NO_PROXY: host }).fetchWeights());
     proxy.close();
-    expect(tunnels).toHaveLength(1);
-    expect(tunnels).not.toContain(Number(port));
+    expect(asked.size).toBe(1);
+    expect(asked).not.toContain(port);
   });
 });
 

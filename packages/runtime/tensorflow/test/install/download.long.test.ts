@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer, get, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { type AddressInfo, connect } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { failure } from '@circlet/testing/matchers';
@@ -90,20 +90,15 @@ const install = () =>
   });
 
 it('installs TensorFlow and CUDA without Python, through a proxy', async () => {
-  const port = await serveIndex();
-  let numTunnels = 0;
-  const proxy = createServer().on('connect', (_request, client) => {
-    numTunnels++;
-    client.write('HTTP/1.1 200 OK\r\n\r\n');
-    const upstream = connect(port, '127.0.0.1').on('error', () => client.destroy());
-    client
-      .on('error', () => upstream.destroy())
-      .pipe(upstream)
-      .pipe(client);
+  await serveIndex();
+  let numRequests = 0;
+  const proxy = createServer(({ url = '', headers }, response) => {
+    numRequests++;
+    get(url, { headers }, (answer) => answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)));
   });
   vi.stubEnv('HTTP_PROXY', `127.0.0.1:${await listen(proxy)}`);
   await expectInstalls();
-  expect(numTunnels).toBeGreaterThan(0);
+  expect(numRequests).toBeGreaterThan(0);
 });
 
 it("takes the index from pip.conf, and trusts PIP_CERT's certificates", async ({ skip }) => {
