@@ -38,7 +38,7 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     return EXIT.OK;
   }
   if (SOCKET_COMMANDS.includes(name) && !has('--check')) assertNode(`circlet ${name}`);
-  const codeInCell = [...TRAINING_COMMANDS, 'join', 'take-over'].includes(name) ? await runBehindCell() : null;
+  const codeInCell = await runBehindCell([...TRAINING_COMMANDS, 'join', 'take-over'].includes(name));
   if (codeInCell !== null) return codeInCell;
   for (const note of acceptCaches(process.env)) process.stderr.write(`${note}\n`);
   const command = await loadCommand(name);
