@@ -103,3 +103,25 @@ it('stops on SIGTERM to Nx, and continues on both hosts by the command that it p
   expect(second.output).toContain('on 2 nodes');
   expect(await expectProven(place, folder, steps + 2)).toEqual([2, 2]);
 });
+
+it('shows its owner the dashboard through a tunnel, without a token', async ({ skip }) => {
+  const reason = whyNot('sshd', 'ssh', 'ssh-keygen');
+  skip(reason !== '', reason);
+  using place = temporaryPlace();
+  await using nodes = await twoNodes(place);
+  const { a, b } = nodes;
+  await startSshd(place, nodes);
+  const run = a.start([
+    'circlet',
+    'serve',
+    `--recipe=${place.recipe({ steps: 1 })}`,
+    '--workers=1',
+    '--bind=tcp://127.0.0.1:*',
+    '--metrics-port=9464',
+  ]);
+  await run.printed(/--coordinator=/);
+  await b.start(['ssh', '-L', '8000:127.0.0.1:9464', 'first', 'echo open; sleep 600']).printed(/open/);
+  const ask =
+    'fetch("http://127.0.0.1:8000/live").then(({ status }) => process.stdout.write(String(status), () => process.exit()))';
+  expect(await b.run([process.execPath, '--eval', ask])).toBe('200');
+});

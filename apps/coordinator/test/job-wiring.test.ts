@@ -93,13 +93,15 @@ async function withDefaults(name: string, flags: object, args: string[] = []) {
 }
 
 /** Starts a command, which runs until it is disposed of. `said` has the texts of its log. */
-function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launch') {
+function start(flags: Partial<LaunchFlags>, command: 'launch' | 'serve' | 'train' = 'launch') {
   const [stop, said] = [new AbortController(), [] as string[]];
   const emit = (_event: string, { text = '' }: { text?: string }) => void said.push(text);
   const caller = { signal: stop.signal, handlesSignals: false, emit };
-  const ended = withDefaults(command, { runs: at('runs'), runDir: at('run'), ...flags }).then((all) =>
-    command === 'launch' ? launch(all, 'launch', caller) : train(all, caller),
-  );
+  const ended = withDefaults(command === 'train' ? command : 'launch', {
+    runs: at('runs'),
+    runDir: at('run'),
+    ...flags,
+  }).then((all) => (command === 'train' ? train(all, caller) : launch(all, command, caller)));
   let hasEnded = false;
   const settled = ended.catch((error: unknown) => error).finally(() => (hasEnded = true));
   const until = async (isTrue: () => boolean) => {
@@ -149,6 +151,16 @@ it('continues a run of a built-in recipe from the weights that it began with, wi
   await using job = start({ recipe: 'reid-r50', data: at('photos'), resume: at('parent'), precision: 'fp32' });
   await job.until(() => started.length > 0);
   expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toMatch(/initialWeights: null\s+pretrainedOn: ImageNet/);
+});
+
+it('writes the token that its invitation names', async () => {
+  await using job = start(
+    { recipe: at('tiny.yaml'), workers: 1, bind: 'tcp://127.0.0.1:*', tokenFile: at('join.token') },
+    'serve',
+  );
+  await job.until(() => job.said.some((text) => text.includes('--coordinator=')));
+  expect(job.said.join('\n')).toContain(`--token-file=${at('join.token')}`);
+  expect(readFileSync(at('join.token'), 'utf8').trim()).not.toBe('');
 });
 
 it('opens the dashboard under a proxy’s name, and shows its photos there only with the token', async () => {

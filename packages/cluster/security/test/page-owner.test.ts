@@ -1,10 +1,12 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { promisify } from 'node:util';
 import { isFromOwnUser } from '@circlet/common/internal';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { textPage } from '@circlet/common/http';
 import { type PageOptions, servePage } from '../src/index.ts';
 
@@ -68,6 +70,29 @@ describe.runIf(process.platform === 'linux')('a server without a token of the us
     expect(await statusesOf(undefined, [`http://[::ffff:127.0.0.1]:${port}/photo`, { host: 'localhost' }])).toEqual([
       200,
     ]);
+  });
+
+  it.each(hosts)('on %s knows its owner without reading the table of all sockets', async (host) => {
+    await using page = await served({ host });
+    using read = vi.spyOn(fs, 'readFileSync');
+    syncBuiltinESMExports();
+    onTestFinished(syncBuiltinESMExports);
+    expect(await statusesOf(undefined, [`${page.origin}/photo`])).toEqual([200]);
+    expect(read.mock.calls.filter(([path]) => String(path).includes('/net/tcp'))).toEqual([]);
+  });
+
+  it.runIf(spawnSync('unshare', ['--map-user=65534', 'true']).status === 0).each([
+    [0, true],
+    [1000, true],
+    // All users outside the namespace have this ID in it.
+    [65534, false],
+  ])('as user %i of a user namespace, knows its owner: %s', async (user, isKnown) => {
+    const script = `import { connect, createServer } from 'node:net';
+      import { isFromOwnUser } from '@circlet/common/internal';
+      const server = createServer((socket) => process.stdout.write(String(isFromOwnUser(socket)), () => process.exit()));
+      server.listen(0, '127.0.0.1', () => connect(server.address().port, '127.0.0.1'));`;
+    const command = [`--map-user=${user}`, process.execPath, '--input-type=module', '-e', script];
+    expect((await promisify(execFile)('unshare', command)).stdout).toBe(String(isKnown));
   });
 
   it('takes a closed socket, which the system lists as root’s, for nobody’s', async () => {

@@ -113,6 +113,16 @@ describe('limits', () => {
     expect(page.numRefused).toBe(1);
   });
 
+  it('counts no refusal for a connection that a browser resets, or opens and never uses', async () => {
+    await using page = await served({ limits: { headerMs: 200 } });
+    const reloaded = createConnection(page.port, '127.0.0.1');
+    reloaded.write('GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await once(reloaded, 'data');
+    reloaded.resetAndDestroy();
+    await raw(page.port, '');
+    expect(page.numRefused).toBe(0);
+  });
+
   it.each(['Content-Length: 100000000', 'Transfer-Encoding: chunked'])('takes no body (%s)', async (header) => {
     await using page = await served();
     const answer = await raw(page.port, `GET /metrics HTTP/1.1\r\nHost: localhost\r\n${header}\r\n\r\n`);
@@ -182,6 +192,15 @@ describe('an HTTP server with a token', () => {
     expect((await fetch(page.address.replace('/metrics', '/'))).status).toBe(401);
   });
 
+  it.each([
+    [{ 'sec-fetch-site': 'same-origin' }, 0],
+    [{ 'sec-fetch-site': 'same-origin', authorization: 'Bearer wrong' }, 1],
+    [{ 'sec-fetch-site': 'cross-site' }, 1],
+  ])('refuses a browser’s request with %j, and counts %i', async (headers, numRefused) => {
+    await using page = await served({ token: TOKEN });
+    expect([(await fetch(page.address, { headers })).status, page.numRefused]).toEqual([401, numRefused]);
+  });
+
   it('must have one if other hosts can reach it', async () => {
     await expect(served({ host: '0.0.0.0' })).rejects.toThrow(failure('CIRCLET_SECURITY_PAGE', 'token', '0.0.0.0'));
   });
@@ -220,8 +239,10 @@ describe.skipIf(!hasOpenssl)('an HTTP server with TLS', () => {
       request.on('error', reject).end();
     });
     expect(text).toBe('circlet_steps_total 7\n');
+    await expect(fetch(page.address)).rejects.toThrow(); // This client does not trust the certificate.
     // In the clear nothing is said.
     expect(await raw(page.port, 'GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain('circlet');
+    expect(page.numRefused).toBe(1);
   });
 
   it('does not start if the certificate and key do not match', async () => {

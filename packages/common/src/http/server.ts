@@ -60,7 +60,7 @@ export function createHttpServer(handler: RequestHandler, { tls, limits, onRefus
   server.timeout = limits.requestMs;
 
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-    onRefused();
+    if (isRefusal(error, socket)) onRefused();
     const status = STATUS_BY_ERROR_CODE[error.code ?? ''] ?? '400 Bad Request';
     if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
     else socket.destroy();
@@ -74,8 +74,16 @@ export function createHttpServer(handler: RequestHandler, { tls, limits, onRefus
   server.on('checkContinue', handler);
   // A connection beyond `maxConnections` is closed without being read.
   server.on('drop', onRefused);
-  server.on('tlsClientError', onRefused);
   return server;
+}
+
+/**
+ * Tells whether the server rejects what a client has sent, in HTTP or in TLS's handshake. A browser also resets connections at a
+ * reload, opens spare ones that it never uses, and sends an alert if it does not trust the certificate yet.
+ */
+function isRefusal({ code = '' }: NodeJS.ErrnoException, { bytesRead }: Socket): boolean {
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return bytesRead > 0;
+  return /^(?:HPE|ERR_SSL)_/.test(code) && !/_ALERT_|_EOF_/.test(code);
 }
 
 /** Starts a server. Port 0 stands for any free port. @throws the system's error if it cannot listen on the address */

@@ -1,7 +1,6 @@
 // Guards the routes of an HTTP server with a rate limit, a check of the host, bearer tokens and CORS.
 // The names in this file call such a server a "page", as in the metrics page or the dashboard.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
 import {
   BASE_HEADERS,
   type ConnectionLimits,
@@ -154,7 +153,7 @@ function handleRequest(guard: Guard, request: IncomingMessage, response: ServerR
     // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
     const namesLoopback = isLoopback(hostOf(headers.host));
     const isPrivate = options.owner !== undefined && !PROMETHEUS_PATHS.test(path);
-    if (options.token !== null || (isPrivate && !(namesLoopback && isOwners(request.socket)))) {
+    if (options.token !== null || (isPrivate && !(namesLoopback && isFromOwnUser(request.socket)))) {
       return askForToken(guard, response);
     }
     if (!namesLoopback) return refuse(guard, response, 421, 'expected a Host header that names this host');
@@ -166,14 +165,6 @@ function handleRequest(guard: Guard, request: IncomingMessage, response: ServerR
 
 /** Prometheus usually runs as a user of its own, and these routes show no images, names or weights. */
 const PROMETHEUS_PATHS = /^\/(metrics|sd)(\/|$)/;
-
-const ownersSockets = new WeakSet<Socket>();
-
-/** Asks the system only once for each of the owner's connections, because that takes milliseconds. */
-function isOwners(socket: Socket): boolean {
-  if (!ownersSockets.has(socket) && isFromOwnUser(socket)) ownersSockets.add(socket);
-  return ownersSockets.has(socket);
-}
 
 /** The header `token-file` lets a web page say where the token is. */
 function askForToken(guard: Guard, response: ServerResponse): void {
@@ -241,7 +232,9 @@ function refuse(
   headers: Record<string, string> = {},
 ): void {
   const { onRefused, sendRefusal } = guard.options;
-  onRefused();
+  // The server's own page learns from a 401 that it must ask for the token, which is no sign of an intruder.
+  const { authorization, 'sec-fetch-site': site } = response.req.headers;
+  if (status !== 401 || authorization !== undefined || site !== 'same-origin') onRefused();
   if (sendRefusal !== undefined) return sendRefusal(response, { status, text }, headers);
   // The connection is closed, so that any further requests on it are not read.
   response.writeHead(status, { ...BASE_HEADERS, 'content-type': 'text/plain', connection: 'close', ...headers });
