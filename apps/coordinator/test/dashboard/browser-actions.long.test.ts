@@ -75,6 +75,16 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
     expect(run.membership.state.stopping).toBe(true);
   });
 
+  it('names the token’s file before training, promises no checkpoint, and says when the connection is lost', async () => {
+    await using run = await serveLiveRun({ numWorkers: 0 });
+    await using open = await opened(browser, run);
+    const { page } = open;
+    await page.getByRole('button', { name: 'Stop after this step' }).click();
+    expect(await text(page, 'dialog')).toMatch(/without a new checkpoint.*page-1\.token/s);
+    await run.goesAway();
+    await until(page, '.pill', 'no connection');
+  });
+
   it('shows a killed worker as lost, and the remaining ones', async () => {
     await using run = await fullRun({ numWorkers: 3 });
     await using open = await opened(browser, run);
@@ -98,7 +108,7 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
       await page.keyboard.press('Escape');
       await page.locator('dialog[open] #ask-token:focus').waitFor();
     }
-    await page.keyboard.type('not-the-token-0123456789');
+    await page.keyboard.type('not-the-токен-0123456789');
     await page.keyboard.press('Enter');
     await until(page, 'dialog .problem', /token/);
     await page.keyboard.type(PAGE_TOKEN);

@@ -122,6 +122,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   };
   const worldSize = (): number => state().members.reduce((count, member) => count + Number(isInGeneration(member)), 0);
   const view: LiveState = {
+    tokenFile,
     get run() {
       return run;
     },
@@ -171,7 +172,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     const stepOffset = trainingPlan.offsets?.steps;
     const plan = { totalSteps, stepsPerEpoch, stepOffset, numParameters, engine, images: recipe.batch.global };
     const { name, description } = recipe;
-    run = { name, description: description ?? '', folder, metrics, tokenFile, startedAtMs, firstStep, ...plan };
+    run = { name, description: description ?? '', folder, metrics, startedAtMs, firstStep, ...plan };
     epoch = (firstStep + (stepOffset ?? 0)) / stepsPerEpoch;
     feed.touch('run');
   };

@@ -50,10 +50,14 @@ interface Panel {
   readonly show: () => void;
 }
 
+let isLost = false;
 const panel = (parts: readonly Part[], show: (state: PageState) => void): Panel => ({ parts, show: () => show(page) });
 // `rawPixels` is the baseline Recall@1 without a network. `ring` draws the all-reduce ring, whose links are `edges`.
 const panels: readonly Panel[] = [
-  panel(['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'], headline()),
+  panel(
+    ['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'],
+    headline(() => isLost),
+  ),
   panel(['run', 'status'], buttons.show),
   panel(['steps', 'scores', 'verifications', 'markers', 'rawPixels', 'run'], plots.show),
   panel(['workers'], workers(buttons.drain)),
@@ -108,7 +112,9 @@ const connection = connect({
     setAttribute(link, 'data-state', state);
     // The element `rescue` tells the user how to replace a lost coordinator.
     setText(byId('rescue'), state === 'lost' ? failoverAdvice() : '');
-    document.documentElement.classList.toggle('is-stale', state === 'lost');
+    if (isLost !== (state === 'lost')) scheduleRedraw(['status']);
+    isLost = state === 'lost';
+    document.documentElement.classList.toggle('is-stale', isLost);
     if (state !== 'locked') return;
     const problem = token.value === null ? '' : NOT_THE_TOKEN;
     token.set(null);

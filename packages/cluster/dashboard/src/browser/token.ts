@@ -25,5 +25,6 @@ export function pageToken(url: Location, tabHistory: History, storage: Storage):
 }
 
 export function authorised(value: string | null): Record<string, string> {
-  return value === null ? {} : { authorization: `Bearer ${value}` };
+  // `fetch` would throw on a letter beyond Latin-1, whereas the server refuses the token, and the page asks again.
+  return value === null ? {} : { authorization: `Bearer ${value.replaceAll(/[^ -\xff]/g, '?')}` };
 }

@@ -48,8 +48,6 @@ export interface RunFacts {
   readonly images: number;
   /** The URL of the Prometheus metrics. */
   readonly metrics: string;
-  /** The file with the token that authorizes the page's buttons. It is empty if the token for viewing does that too. */
-  readonly tokenFile: string;
 }
 
 /** Circle loss's decision boundary: (s_n − centreNegative)² + (s_p − centrePositive)² = radius². */
@@ -192,6 +190,8 @@ export interface GalleryFacts {
 
 /** The state of the run that the dashboard shows. */
 export interface LiveState {
+  /** The file with the token that authorizes the page's buttons. It is empty if the token for viewing does that too. */
+  readonly tokenFile: string;
   readonly run: RunFacts | null;
   readonly status: RunStatus;
   readonly boundary: Boundary | null;

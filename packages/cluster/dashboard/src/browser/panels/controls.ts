@@ -29,6 +29,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
   const dialog = byId('ask') as HTMLDialogElement;
   let tokenFile = '';
   let isLocked = false;
+  let hasBegun = false;
   // Escape closes any dialog, so it is reopened while the page is locked.
   dialog.addEventListener('close', () => {
     if (isLocked) dialog.showModal();
@@ -47,7 +48,9 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
   }));
   const stop = button('Stop after this step', () => ({
     title: 'Stop the run?',
-    text: 'The run ends after this step and saves a checkpoint, from which you can resume.',
+    text: hasBegun
+      ? 'The run ends after this step and saves a checkpoint, from which you can resume.'
+      : 'Training has not begun, so the run ends without a new checkpoint.',
     yes: 'Stop it',
     path: 'actions/stop',
     body: {},
@@ -121,7 +124,8 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
   return {
     show({ live }) {
       if (live === null) return;
-      tokenFile = live.run?.tokenFile ?? '';
+      tokenFile = live.tokenFile;
+      hasBegun = live.run !== null;
       const { phase, stopping } = live.status;
       checkpoint.disabled = phase !== 'training' || stopping;
       stop.disabled = stopping || isOver(phase);

@@ -15,7 +15,7 @@ const PHASES: Readonly<Record<RunStatus['phase'], string>> = {
 };
 
 /** Shows the run's name, phase, progress and key figures. `rawPixels` is the baseline Recall@1 without a network. */
-export function headline(): (page: PageState) => void {
+export function headline(isLost: () => boolean): (page: PageState) => void {
   const tabTitle = document.querySelector('title') as HTMLTitleElement;
   const name = byId('run-name');
   const about = byId('run-about');
@@ -45,13 +45,11 @@ export function headline(): (page: PageState) => void {
     const { run, status } = live;
     setText(name, run?.name ?? 'Waiting for the run');
     if (phaseBadge.parentNode === null) name.after(phaseBadge);
-    setText(
-      phaseBadge,
-      status.stopping && status.phase === 'training' ? 'stopping after this step' : PHASES[status.phase],
-    );
-    setAttribute(phaseBadge, 'data-phase', status.phase);
+    const phase = isLost() ? 'no connection' : PHASES[status.phase];
+    setText(phaseBadge, status.stopping && phase === PHASES.training ? 'stopping after this step' : phase);
+    setAttribute(phaseBadge, 'data-phase', isLost() ? 'waiting' : status.phase);
     setText(about, aboutText(live));
-    setText(tabTitle, `${run === null ? '' : `${run.name} · `}${PHASES[status.phase]} · Circlet`);
+    setText(tabTitle, `${run === null ? '' : `${run.name} · `}${phase} · Circlet`);
     const total = run?.totalSteps ?? 0;
     const fraction = total === 0 ? 0 : Math.min(1, status.steps / total);
     // Three decimals are finer than a pixel of the bar.
@@ -68,7 +66,7 @@ export function headline(): (page: PageState) => void {
     );
     setText(stepTime, status.stepTime ?? '');
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
-    showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
+    showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
     showFigure(
       'Recall@1',
@@ -101,9 +99,11 @@ function aboutText({ run, status }: LiveState): string {
   return `${parameterCount(run.numParameters)} on ${run.engine}`;
 }
 
-function lossNote(losses: readonly number[]): string {
-  const lowest = losses.reduce((a, b) => Math.min(a, b), Infinity);
-  return Number.isFinite(lowest) ? `lowest ${figure(lowest)}` : '';
+/** A long run's steps are merged, so that the newest loss is a mean. The lowest is always a single step's. */
+function lossNote(steps: PageState['steps']): string {
+  const lowest = Math.min(...steps.column('lossLeast').filter(Number.isFinite));
+  if (lowest === Infinity) return '';
+  return `${steps.stride > 1 ? `mean of up to ${integer(steps.stride)} steps · ` : ''}lowest ${figure(lowest)}`;
 }
 
 function checkpointNote({ lastCheckpointStep }: RunStatus): string {
