@@ -94,7 +94,8 @@ function parseFields(
       );
     }
     if (typeof value !== 'string' || z.safeParse(schema.shape[name] as z.ZodType, value).success) return [name, value];
-    if (value.trim() !== '' && Number.isFinite(Number(value))) return [name, Number(value)];
+    if (value.trim() === '') return [name, value];
+    if (Number.isFinite(Number(value))) return [name, Number(value)];
     // A box may come without its brackets.
     return [name, parsedJson(value) ?? parsedJson(`[${value}]`) ?? value];
   });
