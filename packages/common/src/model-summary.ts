@@ -44,6 +44,8 @@ export interface Sheet {
   /** The side of a thumbnail, in pixels. */
   readonly tile: number;
   readonly columns: number;
+  /** The images' width divided by their height. The rest of a square thumbnail is padding. */
+  readonly aspect?: number | undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
-import { pictureSheet } from '../src/index.ts';
+import { pictureSheet, previewFile } from '../src/index.ts';
 
 /** Each image has a single grey value. */
 const greys = (values: readonly number[], size: number): Uint8Array =>
@@ -32,4 +32,21 @@ describe('pictureSheet', () => {
     const at = (x: number): number => data[(48 * 96 + x) * 3] as number;
     expect([at(5) > 250, at(48) < 5, at(90) > 250]).toEqual([true, true, true]);
   });
+});
+
+it.each([
+  ['jpeg', 32],
+  ['jpeg', 640],
+  ['png', 32],
+] as const)('the preview of a tall %s of width %i shows its top', async (format, width) => {
+  const values = new Uint8Array(2 * width * width).fill(128).fill(0, 0, (width * width) / 4);
+  const file = await sharp(values, { raw: { width, height: 2 * width, channels: 1 } })
+    .toFormat(format)
+    .toBuffer();
+  const preview = await sharp(await previewFile(file))
+    .greyscale()
+    .raw()
+    .toBuffer();
+  const greyAt = (x: number, y: number): number => Math.round((preview[112 * y + x] as number) / 128);
+  expect([greyAt(56, 4), greyAt(56, 100), greyAt(4, 56)]).toEqual([0, 1, 2]);
 });

@@ -62,9 +62,14 @@ export async function fitPixels(pixels: Pixels, shape: ImageShape, options: Resi
   const size = sizeBeforeCrop(shape, cropFraction);
   const enlarges = height < size.height || width < size.width;
   const isSlow = enlarges && kernel !== 'linear' && size.height * size.width * channels > MAX_CUBIC_VALUES;
-  if (isPilKernel(kernel) || (!isSlow && height * width <= MAX_BLOCKING_PIXELS))
+  if (isPilKernel(kernel) || (!isSlow && !isPadded(options) && height * width <= MAX_BLOCKING_PIXELS))
     return ownValues(fitWithLoops(pixels, shape, { kernel, fit, cropFraction, loops: SIMD_LOOPS }).values);
   return await resizeWithSharp(loadSharp()(ownValues(values), { raw: { height, width, channels } }), shape, options);
+}
+
+/** A preview keeps its aspect ratio with white padding, because a crop would cut off a standing person's head. */
+function isPadded({ fit, isPreview }: ResizeOptions): boolean {
+  return fit === 'cover' && isPreview === true;
 }
 
 export function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<ResizeKernel, `pil-${string}`> {
@@ -80,7 +85,8 @@ export function vipsKernelOf(kernel: ResizeKernel = 'linear'): Exclude<ResizeKer
 export async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width } = sizeBeforeCrop(shape, options.cropFraction);
   const kernel = vipsKernelOf(options.kernel);
-  const pixels = await toPixels(image.resize(width, height, { fit: options.fit ?? 'fill', kernel }));
+  const fit = isPadded(options) ? 'contain' : (options.fit ?? 'fill');
+  const pixels = await toPixels(image.resize(width, height, { fit, kernel, background: 'white' }));
   if (pixels.height !== height || pixels.width !== width) {
     throw new Error(`decoded to ${pixels.height}×${pixels.width}, expected ${height}×${width}`);
   }

@@ -45,7 +45,12 @@ const number = z.number();
 const numbers = z.array(number);
 const count = z.int().nonnegative();
 // A sheet is one JPEG with a grid of thumbnails, each `tile` pixels wide.
-const sheet = z.object({ jpeg: z.string(), tile: z.int().positive(), columns: z.int().positive() });
+const sheet = z.object({
+  jpeg: z.string(),
+  tile: z.int().positive(),
+  columns: z.int().positive(),
+  aspect: z.number().positive().optional(),
+});
 const coordinates = { x: numbers, y: numbers };
 
 // In these schemas, `...{ }` only keeps related fields on one line.

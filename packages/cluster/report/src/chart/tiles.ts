@@ -10,13 +10,18 @@ export function sheetDefinition(id: string, { jpeg, tile, columns }: Sheet, numT
   return { id, content: markup`<image id="${id}" width="${width}" height="${height}" href="${data}"/>` };
 }
 
-/** Draws one thumbnail of a sprite sheet in a square. */
+/** Draws one thumbnail of a sprite sheet in the middle of a square, without its padding, which would cover its neighbours. */
 export function tileOf(
   id: string,
-  { tile, columns }: Sheet,
+  { tile, columns, aspect = 1 }: Sheet,
   index: number,
   { x, y, side, name }: { readonly x: number; readonly y: number; readonly side: number; readonly name: string },
 ): Markup {
-  const [left, top] = [(index % columns) * tile, Math.floor(index / columns) * tile];
-  return markup`<svg x="${at(x)}" y="${at(y)}" width="${side}" height="${side}" viewBox="${left} ${top} ${tile} ${tile}"><title>${name}</title><use href="#${id}"/></svg>`;
+  // These are fractions of the square's side.
+  const [width, height] = [Math.min(1, aspect), Math.min(1, 1 / aspect)];
+  const [left, top] = [(1 - width) / 2, (1 - height) / 2];
+  const viewBox = [(index % columns) + left, Math.floor(index / columns) + top, width, height]
+    .map((part) => at(part * tile))
+    .join(' ');
+  return markup`<svg x="${at(x + left * side)}" y="${at(y + top * side)}" width="${at(width * side)}" height="${at(height * side)}" viewBox="${viewBox}"><title>${name}</title><use href="#${id}"/></svg>`;
 }

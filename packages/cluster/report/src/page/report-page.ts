@@ -166,7 +166,11 @@ function thresholdSection(runs: readonly RunFacts[]): Markup | null {
 function thresholdTable(threshold: Threshold, run: string | null): Markup {
   const row = (name: string, point: OperatingPoint): TableRow => ({
     name,
-    cells: [String(point.value), formatRate(point.falseAcceptRate), formatRate(point.falseRejectRate)],
+    cells: [
+      markup`<span class="number">${String(point.value)}</span>`,
+      formatRate(point.falseAcceptRate),
+      formatRate(point.falseRejectRate),
+    ],
   });
   const columns = ['Threshold', 'False accepts', 'False rejects'].map((name) => ({ name }));
   const table = runTable(run === null ? 'Threshold' : `Threshold of ${run}`, columns, [

@@ -40,7 +40,7 @@ tbody tr{border-top:1px solid var(--hairline)}
 tbody tr:first-child{border-top:0}
 thead+tbody tr:first-child{border-top:1px solid var(--hairline)}
 tbody th{color:var(--muted);white-space:nowrap}
-td.number,.runs td,.runs thead th{white-space:nowrap}
+.number,.runs td,.runs thead th{white-space:nowrap}
 details summary{cursor:pointer;font-size:.8125rem;color:var(--muted);padding:4px 0}
 pre{white-space:pre-wrap;margin:8px 0 0;background:var(--raised);border-radius:8px;padding:12px 14px}
 .events{list-style:none;font-size:.875rem}

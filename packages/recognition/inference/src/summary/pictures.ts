@@ -97,7 +97,7 @@ async function sheetOf(
   const indexOf = new Map(distinctItems.map((item, index) => [item, index]));
   const imageIndices = items.map((item) => indexOf.get(item) as number);
   const { jpeg, tile } = await pictureSheet(images, shape, { pictures: imageIndices, columns, mostPixels });
-  return { jpeg: jpeg.toString('base64'), tile, columns };
+  return { jpeg: jpeg.toString('base64'), tile, columns, aspect: shape.width / shape.height };
 }
 
 /** Rounds the points to four digits, which is more than a plot shows. */
