@@ -1,5 +1,5 @@
 import { fitPixels as fitInPlainJs, type Pixels } from '@circlet/pixels';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { decodeCrop, decodeImage } from '../src/image/decode.ts';
@@ -28,7 +28,7 @@ describe('resizing with SIMD', () => {
       kernel: fc.constantFrom(...(['linear', 'lanczos3', 'pil-bilinear', 'pil-bicubic', 'pil-lanczos'] as const)),
     });
     await fc.assert(
-      fc.asyncProperty(cases, async ({ from: [height, width], to, channels, ...options }) => {
+      fc.property(cases, async ({ from: [height, width], to, channels, ...options }) => {
         const [image, shape] = [noise(height, width, channels), { ...to, channels }];
         const values = await fitPixels(image, shape, options);
         await fitPixels(noise(9, 9), shape, options);
@@ -55,7 +55,7 @@ describe('JPEGs of the size of a web photo', () => {
     const file = await open(noise(99, 131)).jpeg({ chromaSubsampling }).toBuffer();
     const boxes = fc.record({ left: fc.nat(66), top: fc.nat(49), width: side(65), height: side(50) });
     await fc.assert(
-      fc.asyncProperty(boxes, async (box) => {
+      fc.property(boxes, async (box) => {
         const { left, top, width, height } = box;
         const part = await sharp(file).extract(box).raw().toBuffer();
         const bySharp = await open({ height, width, channels: 3, values: part })
