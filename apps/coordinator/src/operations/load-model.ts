@@ -121,8 +121,9 @@ export async function loadModel(
       if (options.storedHash === storedHash || locateModel(options.model).checkpoint === null) return null;
       const variant = await loadModel({ ...options, storedHash });
       if (variant.sha256 === storedHash) {
-        const file = locateModel(options.model).path;
-        const warning = `The index was made from the raw weights of ${info.source}, so it embeds images with those. Vectors from this model do not fit it; for such vectors, load ${file}.`;
+        const { path, newer } = locateModel(options.model);
+        const file = newer === undefined ? path : resolve(options.model, 'model.safetensors');
+        const warning = `The index was made from ${newer === undefined ? 'the raw' : 'earlier'} weights of ${info.source}, so it embeds images with those. Vectors from this model do not fit it; for such vectors, load ${file}.`;
         process.emitWarning(warning, 'CircletWarning');
         return variant;
       }

@@ -76,6 +76,24 @@ export async function findModelOfEmbeddings(
   return openFiles(files, flags);
 }
 
+/**
+ * Works like {@link findModelOfEmbeddings}, for queries against them. The folder of a run that has trained on then still
+ * stands for its model file, if that has made the embeddings.
+ */
+export async function findModelOfQueries(
+  fileOrFolder: string,
+  flags: PrecisionFlag,
+  storedHash: string | undefined,
+): Promise<FoundModel> {
+  const { source, newer } = locateModel(fileOrFolder);
+  if (source === newer && storedHash !== undefined) {
+    const path = join(fileOrFolder, 'model.safetensors');
+    const saved = openFiles({ source: path, path, checkpoint: null, recipeFile: locateModel(path).recipeFile }, flags);
+    if (hasHash(saved.recipe, await readEmbeddingTensors(saved), storedHash)) return saved;
+  }
+  return findModelOfEmbeddings(fileOrFolder, flags, storedHash);
+}
+
 function openFiles(modelFiles: ModelFiles, { precision = 'fp32' }: PrecisionFlag): FoundModel {
   const { path, recipeFile } = modelFiles;
   if (!existsSync(path)) {

@@ -28,7 +28,7 @@ import {
   detectorOf,
   divideThreads,
   type EmbeddingTensors,
-  findModelOfEmbeddings,
+  findModelOfQueries,
   type FoundModel,
   type LoadedNetwork,
   loadFrozen,
@@ -113,7 +113,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   // Short-lived pixel buffers count towards V8's heap growth, and would trigger a full garbage collection every few
   // photos. 300% is the largest growth between collections that V8 chooses by itself.
   setFlagsFromString('--heap-growing-percent=300');
-  const found = await findModelOfEmbeddings(options.model, options, options.storedHash);
+  const found = await findModelOfQueries(options.model, options, options.storedHash);
   const { recipe } = found;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
   if (options.minFaceSize !== undefined && recipe.data.faces !== true) {

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writeCheckpoint, writeSafetensors } from '@circlet/checkpoint';
 import { usePlugins } from '@circlet/plugins';
-import { applyOverrides, parseRecipe } from '@circlet/recipe';
+import { applyOverrides, formatRecipe, parseRecipe } from '@circlet/recipe';
 import { expect, it, onTestFinished } from 'vitest';
-import { hashWithoutPlugin, modelHash } from '../src/open-model.ts';
+import { findModelOfQueries, hashWithoutPlugin, modelHash } from '../src/open-model.ts';
 
 const recipe = parseRecipe(`
 name: person
@@ -26,6 +27,22 @@ it.each([
   ['model.pooling', 'gem'],
 ])('a model of another %s has another hash', (key, value) => {
   expect(modelHash(applyOverrides(recipe, { [key]: value }), tensors)).not.toBe(modelHash(recipe, tensors));
+});
+
+it('finds the model that has filled an index, although its run has trained on', async () => {
+  const run = mkdtempSync(join(tmpdir(), 'circlet-hash-'));
+  onTestFinished(() => rmSync(run, { recursive: true }));
+  const file = join(run, 'model.safetensors');
+  writeFileSync(join(run, 'recipe.yaml'), formatRecipe(recipe));
+  await writeSafetensors(file, tensors, { step: '10' });
+  const later = new Map([['w', { shape: [2], values: Float32Array.of(3, 4) }]]);
+  const state = { step: 20, epoch: 1, recipe: formatRecipe(recipe), sampler: {}, random: {}, metadata: {} };
+  await writeCheckpoint(join(run, 'checkpoints'), { ...state, model: later, optimizer: new Map() });
+  const sourceFor = async (hash?: string) => (await findModelOfQueries(run, {}, hash)).source;
+  const checkpoint = join(run, 'checkpoints/step-000020');
+  expect(await sourceFor(modelHash(recipe, tensors))).toBe(file);
+  expect(await sourceFor(modelHash(recipe, later))).toContain(checkpoint);
+  expect(await sourceFor()).toBe(checkpoint);
 });
 
 it('covers the plugin that defines the backbone and its local imports, and no other plugin', async () => {

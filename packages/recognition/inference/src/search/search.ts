@@ -14,7 +14,7 @@ import { MAX_SEARCH_RESULTS } from '../limits.ts';
 import {
   type EmbeddingTensors,
   findModel,
-  findModelOfEmbeddings,
+  findModelOfQueries,
   type FoundModel,
   hasHash,
   type LoadedNetwork,
@@ -98,7 +98,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
 async function searchEmbeddingsFile(index: EmbeddingsFile, request: Search): Promise<SearchResults> {
   const { flags } = request;
   const { path, sha256 } = index.about.model;
-  const model = await findModelOfEmbeddings(flags.model ?? path, flags, sha256);
+  const model = await findModelOfQueries(flags.model ?? path, flags, sha256);
   model.caveats.forEach((caveat) => request.print(caveat));
   const tensors = await readEmbeddingTensors(model);
   mustHaveMade(index, model, tensors); // This throws if another model made the index.
