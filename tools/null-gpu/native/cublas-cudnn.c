@@ -1,6 +1,7 @@
 // The calls of cuBLAS and cuDNN that must return something. Their products, convolutions and batch norms only occupy a
 // stream, through the defaults that src/default-entry-points.ts generates.
 #include <stdlib.h>
+#include <string.h>
 
 #include "null-gpu.h"
 
@@ -41,6 +42,15 @@ Status cublasLtMatmul(Handle library, Handle operation, void *alpha, void *a, Ha
                       void *beta, void *c, Handle c_layout, void *d, Handle d_layout, void *algorithm, void *workspace,
                       size_t workspace_bytes, Stream *stream) {
   return launch_product(&stream, __func__);
+}
+
+// Every product has one algorithm, which needs no workspace.
+Status cublasLtMatmulAlgoGetHeuristic(Handle library, Handle operation, Handle a_layout, Handle b_layout, Handle c_layout,
+                                      Handle d_layout, Handle preference, int max_count, void *results, int *count) {
+  enum { RESULT_BYTES = 96 };
+  memset(results, 0, RESULT_BYTES);
+  *count = 1;
+  return SUCCESS;
 }
 
 CREATES_HANDLE(cublasLtCreate)

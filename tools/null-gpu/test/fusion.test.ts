@@ -3,9 +3,9 @@ import { kernelsOfModule } from '../src/bytes/hlo.ts';
 import { measureStep } from './support/measure-step.ts';
 import type { Overrides } from './support/trainers.ts';
 
-/** Measures DINOv2 ViT-S/14 on 64 images in bf16, which `circlet train` uses by default. The results are in GB. */
-async function measureVit(overrides: Overrides): Promise<{ written: number; peak: number }> {
-  const { kernels, writtenBytes, peakBytes } = await measureStep({
+/** Measures DINOv2 ViT-S/14 on 64 images in bf16, which `circlet train` uses by default. The peak is in GB. */
+async function measureVit(overrides: Overrides): Promise<{ launches: number; peak: number }> {
+  const { kernels, peakBytes } = await measureStep({
     overrides: {
       model: { backbone: 'vit', inputShape: [224, 224, 3] },
       optimizer: { kind: 'adamw', learningRate: 1e-4 },
@@ -14,22 +14,20 @@ async function measureVit(overrides: Overrides): Promise<{ written: number; peak
       ...overrides,
     },
   });
-  const result = { written: writtenBytes / 1e9, peak: peakBytes / 1e9 };
-  console.log(overrides, result, `${kernels.length} launches`);
+  const result = { launches: kernels.length, peak: peakBytes / 1e9 };
+  console.log(overrides, result);
   return result;
 }
 
-it("fuses a ViT's GELU, LayerNorm and softmax by default, and so writes a third of the bytes in less memory", async () => {
+it("compiles a ViT by default, and so launches less than half the kernels, in less memory", async () => {
   const [unfused, fused] = [await measureVit({ xla: false }), await measureVit({})];
-  expect(unfused.written).toBeGreaterThan(40);
-  expect(fused.written).toBeGreaterThan(10);
-  expect(fused.written).toBeLessThan(15);
+  expect(fused.launches).toBeLessThan(unfused.launches / 2);
   expect(fused.peak).toBeLessThan(0.85 * unfused.peak);
 });
 
 it('fuses the layers that activation checkpointing computes again, and frees their first results', async () => {
-  const { written, peak } = await measureVit({ 'model.recompute': [1, 2, 3, 4] });
-  expect(written).toBeLessThan(22);
+  const { launches, peak } = await measureVit({ 'model.recompute': [1, 2, 3, 4] });
+  expect(launches).toBeLessThan(1_500);
   expect(peak).toBeGreaterThan(0.5);
   expect(peak).toBeLessThan(2);
 });

@@ -26,7 +26,7 @@ it('keeps the fp32 activations of face-r100 in NCHW on a T4, also with activatio
 const SMALL = { 'model.depth': 10, 'model.width': 0.5, 'batch.global': 16 };
 
 it.each([
-  { name: 'fp32 with fused PReLUs on a V100', computeCapability: '7.0', overrides: { precision: 'fp32' } },
+  { name: 'compiled fp32 on a V100', computeCapability: '7.0', overrides: { precision: 'fp32' } },
   { name: 'fp32 on an H100', overrides: FP32 },
   { name: 'TF32', overrides: { ...FP32, tf32: true } },
   {

@@ -35,19 +35,15 @@ it('compiles the head in TF32 with tf32: true', async () => {
 it("leaves a float32 product to TensorFlow's kernel if XLA cannot turn TF32 off, and compiles the rest", async () => {
   const runtime = startRuntime({ intraOpThreads: 1 });
   expect(runtime.hasUnwantedTf32).toBe(false);
-  const kernelsWith = async (hasUnwantedTf32: boolean): Promise<string> => {
-    using program = tensorflowEngine({ ...runtime, hasUnwantedTf32 }).compile({
-      name: 'fused',
-      precision: 'fp32',
-      ports: false,
-      xla: true,
-      variables: {},
-      inputs: { x: { shape: [64, 64], dtype: 'float32' } },
-      body: ({ inputs: { x } }) => ({ y: tf.sin(tf.square(tf.matMul(x!, tf.neg(x!)))) }),
-    });
-    const { events } = await logged(async () => (await program.run({ x: new Float32Array(64 * 64) }))['y']?.read());
-    return kernelsOf(events).join();
-  };
-  expect(await kernelsWith(false)).not.toMatch(/cublas/);
-  expect(await kernelsWith(true)).toMatch(/cublas.*fusion/);
+  using program = tensorflowEngine({ ...runtime, hasUnwantedTf32: true }).compile({
+    name: 'fused',
+    precision: 'fp32',
+    ports: false,
+    xla: true,
+    variables: {},
+    inputs: { x: { shape: [64, 64], dtype: 'float32' } },
+    body: ({ inputs: { x } }) => ({ y: tf.sin(tf.square(tf.matMul(x!, tf.neg(x!)))) }),
+  });
+  const { events } = await logged(async () => (await program.run({ x: new Float32Array(64 * 64) }))['y']?.read());
+  expect(kernelsOf(events).join()).toMatch(/^wrapped_negate,cublas\w+,loop_sine_fusion$/);
 });

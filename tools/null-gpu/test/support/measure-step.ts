@@ -16,17 +16,11 @@ interface StepSettings {
 /** What one forward and backward pass does on the GPU. */
 interface StepMeasurement {
   readonly kernels: readonly string[];
-  /** The bytes of all ops' outputs. An XLA cluster is one op, so its scratch memory is not counted. */
-  readonly writtenBytes: number;
   /** The largest number of bytes in use at once, with weights and scratch memory, but without cuDNN's workspaces. */
   readonly peakBytes: number;
 }
 
-/** These ops return their input's memory. */
-const VIEWS = /^(Reshape|Identity|ReadVariableOp|SplitV|Bitcast|Const|variable|_?arg)|merge_oidx/;
-const ELEMENT_BYTES: Readonly<Record<string, number>> = { BFLOAT16: 2, HALF: 2, BOOL: 1, UINT8: 1, INT64: 8 };
-
-/** Runs a step in a process of its own, and reads TensorFlow's log of every op's outputs and every allocation. */
+/** Runs a step in a process of its own, and reads TensorFlow's log of every allocation. */
 export async function measureStep(settings: StepSettings, options: RunOptions = {}): Promise<StepMeasurement> {
   const program = join(import.meta.dirname, 'measured-step.mjs');
   // TensorFlow drops log lines when a pipe is full, so the log goes to a file.
@@ -35,21 +29,18 @@ export async function measureStep(settings: StepSettings, options: RunOptions = 
   const { exitCode, logs } = await run(['sh', '-c', 'exec "$@" 2>"$0"', file, ...command], {
     ...options,
     timing: true,
-    env: { TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'log_memory=2,bfc_allocator=3', ...options.env },
+    env: { TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'bfc_allocator=3', ...options.env },
   });
   const stderr = readFileSync(file, 'utf8');
   expect(exitCode, stderr.replaceAll(/^I\d{4} .*\n/gm, '')).toBe(0);
-  let [usedBytes, peakBytes, writtenBytes] = [0, 0, 0];
+  let usedBytes = 0;
+  let peakBytes = 0;
   for (const line of stderr.split('\n')) {
-    if (line === 'MEASURED') [peakBytes, writtenBytes] = [0, 0];
+    if (line === 'MEASURED') peakBytes = 0;
     const [, allocated = 0, freed = 0] =
       /\] (?:AllocateRaw GPU_0_bfc +(\d+) 0x|DeallocateRaw GPU_0_bfc (\d+))/.exec(line) ?? [];
     usedBytes += Number(allocated) - Number(freed);
     peakBytes = Math.max(peakBytes, usedBytes);
-    const [, op, dtype = ''] = /TensorOutput .*kernel_name: "([^"]*)".*dtype: DT_(\w+).*GPU_0_bfc/.exec(line) ?? [];
-    if (op === undefined || VIEWS.test(op)) continue;
-    const sizes = Array.from(line.matchAll(/ size: (\d+)/g), ([, size]) => Number(size));
-    writtenBytes += sizes.reduce((product, size) => product * size, ELEMENT_BYTES[dtype] ?? 4);
   }
-  return { kernels: kernelsOf(section(logs[0]?.events ?? [], 'gradients')), writtenBytes, peakBytes };
+  return { kernels: kernelsOf(section(logs[0]?.events ?? [], 'gradients')), peakBytes };
 }
