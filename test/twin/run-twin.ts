@@ -1,5 +1,6 @@
 // README.md describes the method. Each test file that imports this one gets its own folder and its own twin.
 import { join } from 'node:path';
+import { posingGpus } from '@circlet/testing/posing-gpu';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { type RunningProgram, start } from '../e2e/support/program.ts';
@@ -54,11 +55,12 @@ export async function trainAndReplay(name: string, flags: readonly string[], pat
   const { env, unapplied } = patching(patches, `${run}-patch`);
   const workers = flags.some((flag) => flag.startsWith('--workers=')) ? [] : ['--workers=2'];
   const precision = flags.includes('--precision=bf16') ? [] : ['--precision=fp32'];
-  const common = ['--device=cpu', '--skip-embeddings', `--run-dir=${run}`];
+  using gpus = flags.includes('--device=gpu') ? posingGpus(1) : null;
+  const common = [...(gpus === null ? ['--device=cpu'] : []), '--skip-embeddings', `--run-dir=${run}`];
   await using program = launch(
     place,
     [...workers, ...precision, ...flags, ...common, ...set({ 'checkpoints.keepEverySteps': 1 })],
-    env,
+    gpus?.env ?? env,
   );
   await succeeded(program);
   expect(unapplied(), 'the patches whose text is no longer in the build').toEqual([]);

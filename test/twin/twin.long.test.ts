@@ -9,6 +9,7 @@ const RESNET = ['--pretrained=resnet50.safetensors', ...NARROW, ...set({ 'data.u
 const PHOTOS = ['--data=photos', '--epochs=3', ...set({ 'data.resize.kernel': 'pil-bilinear' })];
 const RETRIEVAL = ['--recipe=retrieval', '--image-size=32', '--embedding-dim=16', '--weight-decay=0.05'];
 const REID = ['--recipe=reid-r50', '--image-size=32x16', '--embedding-dim=128', '--weight-decay=1'];
+const ON_GPU = ['--device=gpu', '--workers=1', '--hang-timeout=600', ...set({ 'collective.bf16Buckets': null })];
 
 describeTwin(() => {
   it('agrees with reid-r50', async () => {
@@ -59,9 +60,13 @@ describeTwin(() => {
     ['SyncBatchNorm', [...REID, ...PHOTOS, ...RESNET, '--image-size=128x64', '--batch-size=32']],
     ['frozen batch norms', [...RETRIEVAL, ...PHOTOS, ...RESNET, '--image-size=96', '--batch-size=20']],
     ['PReLU', [...FACE, ...PHOTOS, '--image-size=64', '--batch-size=16', ...set({ 'model.depth': 10 })]],
+    ["a GPU's compiled ResNet", [...REID, ...PHOTOS, ...RESNET, '--image-size=64x32', '--batch-size=32', ...ON_GPU]],
+    ["a GPU's frozen batch norms", [...RETRIEVAL, ...PHOTOS, ...RESNET, '--batch-size=20', ...ON_GPU]],
+    ["a GPU's IResNet", [...FACE, ...PHOTOS, '--batch-size=16', ...set({ 'model.depth': 10 }), ...ON_GPU]],
+    ["a GPU's ONNX backbone", [...RETRIEVAL, ...PHOTOS, '--pretrained=small.onnx', '--batch-size=20', ...ON_GPU]],
   ])('has gradients in bf16 that are as close to float64 as those of autocast, with %s', async (name, flags) => {
     const more = ['--precision=bf16', '--epochs=2', ...set({ 'data.unseenEvery': 0, 'schedule.warmupEpochs': 0 })];
-    const { steps } = await trainAndReplay(name.replaceAll(' ', '-'), [...flags, ...more]);
+    const { steps } = await trainAndReplay(name.replaceAll(/\W+/g, '-'), [...flags, ...more]);
     const mean = steps.reduce((sum, { errorBesideAutocast = NaN }) => sum + errorBesideAutocast, 0) / steps.length;
     console.info(`${name}: the error is ${mean.toFixed(2)} times that of autocast, over ${steps.length} steps`);
     expect(mean).toBeLessThan(1.25);
