@@ -6,7 +6,8 @@ export const WASM_PAGE_BYTES = 65_536;
 interface WebAssemblyNamespace {
   validate(bytes: Uint8Array): boolean;
   Module: new (bytes: Uint8Array) => object;
-  Instance: new (module: object) => { exports: unknown };
+  Memory: new (pages: { initial: number }) => { readonly buffer: ArrayBuffer; grow(numPages: number): number };
+  Instance: new (module: object, imports?: object) => { exports: unknown };
 }
 
 export const wasm: WebAssemblyNamespace | undefined = (globalThis as { WebAssembly?: WebAssemblyNamespace })

@@ -63,7 +63,8 @@ export {
   type TemplateSubjects,
 } from './formats/faces/ijb-lists.ts';
 export { type MegafaceImage, readMegafaceList } from './formats/faces/megaface.ts';
-export { type AugmentOptions, mirror } from './transforms/augment.ts';
+export { mirror } from './image/simd-loops.ts';
+export type { AugmentOptions } from './transforms/augment.ts';
 export { CROPPED_FACE, croppedFiles, imageFile } from './image/image-file.ts';
 export type { ResizeOptions } from './image/resize.ts';
 export { type SampledRange, sampleValueRange } from './image/sample-value-range.ts';

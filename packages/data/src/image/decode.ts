@@ -16,6 +16,8 @@ import { type Reduced, sizeOf, withShortErrors } from './sharp-input.ts';
 import { maybeDecodeInWorkspace, maybeJpegTraits } from './small-jpeg.ts';
 import type { RangeOptions } from './value-range.ts';
 
+type Size = Omit<ImageShape, 'channels'>;
+
 interface DecodeOptions extends ResizeOptions {
   /**
    * `viewer`, the default, applies the EXIF orientation. `reference` ignores it, as benchmarks' own loaders do.
@@ -47,10 +49,10 @@ export async function decodeImage(
   }
   const target = sizeBeforeCrop(shape, options.cropFraction);
   const averagesAreas = options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES;
-  const isDecodedInFull = ({ height, width }: Omit<ImageShape, 'channels'>): boolean => {
+  const isDecodedInFull = (size: Size): boolean => {
     if (isPilKernel(options.kernel)) return !shrinksOnLoad(bytes, target, options);
     if (options.averagesAreas === true) return averagesAreas;
-    return Math.min(height / target.height, width / target.width) < MIN_SHARP_SHRINK_ON_LOAD;
+    return shrinkFactor(size, target) < MIN_SHARP_SHRINK_ON_LOAD;
   };
   // Small JPEGs are tried first. They decode so fast that the other checks would matter.
   const pixels =
@@ -71,13 +73,17 @@ const MAX_AVERAGED_FILE_BYTES = 2 ** 15;
 /** From this factor on, sharp decodes a JPEG at a reduced scale, which changes the pixels. */
 const MIN_SHARP_SHRINK_ON_LOAD = 3;
 
+function shrinkFactor(from: Size, to: Size): number {
+  return Math.min(from.height / to.height, from.width / to.width);
+}
+
 /** Half the size is libjpeg's first reduced scale. Smaller images keep PIL's exact pixels. */
 const MIN_SHRINK_ON_LOAD = 2;
 
 /** Tells whether `shrinkOnLoad` applies to a file that is resized to `size`. */
-function shrinksOnLoad(bytes: Uint8Array, size: Omit<ImageShape, 'channels'>, options: ResizeOptions): boolean {
+function shrinksOnLoad(bytes: Uint8Array, size: Size, options: ResizeOptions): boolean {
   const jpeg = options.shrinkOnLoad === true ? maybeJpegTraits(bytes) : null;
-  return jpeg?.isCmyk === false && jpeg.numPixels >= MIN_SHRINK_ON_LOAD ** 2 * size.height * size.width;
+  return jpeg?.isCmyk === false && jpeg.height * jpeg.width >= MIN_SHRINK_ON_LOAD ** 2 * size.height * size.width;
 }
 
 /** Shrinks a large JPEG to the size that a PIL kernel would give it, which leaves only the crop to do. */
@@ -86,10 +92,40 @@ async function maybeShrinkOnLoad(bytes: Uint8Array, shape: ImageShape, options: 
   const target = sizeBeforeCrop(shape, cropFraction);
   if (!isPilKernel(kernel) || !shrinksOnLoad(bytes, target, options)) return null;
   return await withShortErrors(bytes, async () => {
-    const image = openOnWhite(bytes, decoding);
-    const { height, width } = pilResizedSize(await sizeOf(image, decoding), target, fit);
-    return await toPixels(image.resize(width, height, { fit: 'fill', kernel: vipsKernelOf(kernel) }));
+    const size = await jpegSize(bytes, decoding);
+    return await resizeJpeg(bytes, options, size, pilResizedSize(size, target, fit));
   });
+}
+
+/** Returns the size of a JPEG as it is decoded. Its header gives that far faster than sharp does. */
+async function jpegSize(bytes: Uint8Array, decoding: Decoding): Promise<Size> {
+  const { height = 0, width = 0 } = maybeJpegTraits(bytes) ?? {};
+  return height * width === 0 || mustBeTurned(bytes, decoding)
+    ? await sizeOf(openOnWhite(bytes, decoding), decoding)
+    : { height, width };
+}
+
+/** Stretches a JPEG with libvips' kernel, and returns a box of the result. */
+async function resizeJpeg(
+  bytes: Uint8Array,
+  options: DecodeOptions,
+  from: Size,
+  to: Size,
+  box: Box = [0, 0, to.width, to.height],
+): Promise<Pixels> {
+  const { decoding = 'viewer' } = options;
+  const kernel = vipsKernelOf(options.kernel);
+  const factor = shrinkFactor(from, to);
+  // sharp pays off only if it can leave out pixels, by a reduced scale or by enlarging just the box.
+  const needsSharp = factor < 1 || factor >= MIN_SHARP_SHRINK_ON_LOAD || mustBeTurned(bytes, decoding);
+  const decoded = needsSharp ? null : maybeDecodeInWorkspace(bytes, () => true);
+  if (decoded !== null) {
+    const shape = { ...to, channels: 3 } as const;
+    return cropRegion({ ...shape, values: await fitPixels(decoded, shape, { kernel }) }, { box });
+  }
+  const [left, top, right, bottom] = box;
+  const image = openOnWhite(bytes, decoding).resize(to.width, to.height, { fit: 'fill', kernel });
+  return await toPixels(image.extract({ left, top, width: right - left, height: bottom - top }));
 }
 
 /** From this file size on, a JPEG is worth decoding at a reduced scale for a crop. */
@@ -119,19 +155,15 @@ export async function decodeCrop(
     return resizeCrop(await decodePixels(bytes, decoding, options), shape, { kernel }, chooseOnce);
   }
   return await withShortErrors(bytes, async () => {
-    const image = openOnWhite(bytes, decoding);
-    const size = await sizeOf(image, decoding);
+    const size = await jpegSize(bytes, decoding);
     const [left, top, right, bottom] = chooseCrop(size);
     // The whole image is scaled so that the box gets the size of `shape`.
     const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
     const [width, height] = [Math.round(size.width * scaleX), Math.round(size.height * scaleY)];
-    image.resize(width, height, { fit: 'fill', kernel: vipsKernelOf(kernel) }).extract({
-      left: Math.min(Math.round(left * scaleX), width - shape.width),
-      top: Math.min(Math.round(top * scaleY), height - shape.height),
-      width: shape.width,
-      height: shape.height,
-    });
-    return toChannels(await toPixels(image), shape.channels);
+    const x = Math.min(Math.round(left * scaleX), width - shape.width);
+    const y = Math.min(Math.round(top * scaleY), height - shape.height);
+    const box = [x, y, x + shape.width, y + shape.height] as const;
+    return toChannels(await resizeJpeg(bytes, options, size, { height, width }, box), shape.channels);
   });
 }
 

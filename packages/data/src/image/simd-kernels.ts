@@ -1,4 +1,4 @@
-// These are the loops of `PixelLoops` in WebAssembly's text format. All rest on `i32x4.dot_i16x8_s`, which multiplies
+// These are the loops of simd-loops.ts in WebAssembly's text format. Resizing rests on `i32x4.dot_i16x8_s`, which multiplies
 // two neighbouring pixels by their weights and adds the products, for four values at once. A kernel may read and
 // write up to three rows or 16 bytes beyond its image.
 
@@ -23,7 +23,7 @@ function loadPair(address: string, channels: number): string {
 const pack = (sign: 's' | 'u', value: (k: number) => string): string =>
   `(i8x16.narrow_i16x8_${sign} (i16x8.narrow_i32x4_s ${value(0)} ${value(1)}) (i16x8.narrow_i32x4_s ${value(2)} ${value(3)}))`;
 
-/** A weight may have 24 bits, so it is split into two int16 values, of which the lower has this many bits. */
+/** A wide weight has up to 24 bits, so it is split into two int16 values, of which the lower has this many bits. */
 export const LOW_BITS = 12;
 
 interface FilterAxis {
@@ -37,10 +37,13 @@ interface FilterAxis {
   readonly store: string;
 }
 
-/** `$first` points to the first input of each output position, and `$weights` to the int16 values high₀ high₁ low₀ low₁ of each pair of taps. */
-function filter(name: string, { steps, blockSteps, load, store }: FilterAxis): string {
-  const sum = (k: number): string => `(i32.const ${LOW_BITS}) (i32x4.shl) ${get(`low${k}`)} (i32x4.add)`;
-  return `(func (export "${name}")
+/** `$first` points to the first input of each output position, and `$weights` to the int16 values low₀ low₁ high₀ high₁ of each pair of taps. */
+function filter({ steps, blockSteps, load, store }: FilterAxis, isWide: boolean): string {
+  const addProducts = (half: string, k: number): string =>
+    `(local.set $${half}${k} (i32x4.add ${get(half + k)} (i32x4.dot_i16x8_s ${get('pair')} ${get(half)})))`;
+  const sum = (k: number): string =>
+    isWide ? `(i32x4.add (i32x4.shl ${get(`high${k}`)} (i32.const ${LOW_BITS})) ${get(`low${k}`)})` : get(`low${k}`);
+  return `(func (export "run")
     ${int32Parameters('source sourceStride target targetStride numBlocks first weights numOutputs weightBytes initial shift')}
     (local $block i32) (local $blockSource i32) (local $from i32) (local $to i32) (local $weight i32) (local $end i32)
     (local $high v128) (local $low v128) (local $pair v128) (local $bytes v128)
@@ -55,16 +58,12 @@ function filter(name: string, { steps, blockSteps, load, store }: FilterAxis): s
         (local.set $from ${get('blockSource')})
         (local.set $weight ${get('weights')})
         (loop $pairs
-          (local.set $high (v128.load32_splat ${get('weight')}))
-          (local.set $low (v128.load32_splat offset=4 ${get('weight')}))
-          ${fourTimes(
-            (k) => `(local.set $pair ${load(k)})
-              (local.set $high${k} (i32x4.add ${get(`high${k}`)} (i32x4.dot_i16x8_s ${get('pair')} ${get('high')})))
-              (local.set $low${k} (i32x4.add ${get(`low${k}`)} (i32x4.dot_i16x8_s ${get('pair')} ${get('low')})))`,
-          )}
+          (local.set $low (v128.load32_splat ${get('weight')}))
+          (local.set $high (v128.load32_splat offset=4 ${get('weight')}))
+          ${fourTimes((k) => `(local.set $pair ${load(k)}) ${addProducts('low', k)} ${isWide ? addProducts('high', k) : ''}`)}
           (drop ${advance('from', `(i32.shl ${steps[0]} (i32.const 1))`)})
           (br_if $pairs (i32.lt_u ${advance('weight', '(i32.const 8)')} ${get('end')})))
-        ${fourTimes((k) => `${get(`high${k}`)} ${sum(k)} ${get('shift')} (i32x4.shr_s) (local.set $low${k})`)}
+        ${fourTimes((k) => `(local.set $low${k} (i32x4.shr_s ${sum(k)} ${get('shift')}))`)}
         ;; The sums are 128 too low, which flipping each byte's highest bit undoes.
         (local.set $bytes (v128.xor ${pack('s', (k) => get(`low${k}`))} (i8x16.splat (i32.const 128))))
         ${store}
@@ -119,7 +118,7 @@ function bilinear(channels: number): string {
   const pixel = (k: number): string =>
     `(i32x4.shr_u (i32x4.add (i32x4.add ${across('upper', k)} ${across('lower', k)}) (i32x4.splat (i32.const 2048))) (i32.const 12))`;
   const withoutGaps = Array.from({ length: 4 * channels }, (_, i) => 4 * Math.floor(i / channels) + (i % channels));
-  return `(func (export "bilinear${channels}")
+  return `(func (export "run")
     ${int32Parameters('upper upperWeight lower lowerWeight offsets fractions to end')}
     (local $row v128) (local $right v128) (local $upperWeights v128) (local $lowerWeights v128)
     (loop $columns
@@ -130,8 +129,32 @@ function bilinear(channels: number): string {
       (br_if $columns (i32.lt_u ${advance('to', `(i32.const ${4 * channels})`)} ${get('end')}))))`;
 }
 
-/** Returns the module's text. The digit in a function's name is the number of channels. */
-export function kernelsText(): string {
-  const byChannels = [1, 3].map((channels) => filter(`width${channels}`, width(channels)) + bilinear(channels));
-  return `(module (memory (export "memory") 1) ${filter('height', HEIGHT)} ${byChannels.join('\n')})`;
+/** Writes the pixels before `$from` to `$to` in reverse order. It may read 16 bytes before the row. */
+function mirror(channels: number): string {
+  const numBytes = channels * Math.floor(16 / channels);
+  const reversed = Array.from(
+    { length: numBytes },
+    (_, i) => 16 - channels * (Math.floor(i / channels) + 1) + (i % channels),
+  );
+  return `(func (export "run") ${int32Parameters('from to end')}
+    (loop $blocks
+      (v128.store ${get('to')} ${swizzle(`(v128.load (i32.sub ${get('from')} (i32.const 16)))`, reversed)})
+      (drop ${advance('from', `(i32.const -${numBytes})`)})
+      (br_if $blocks (i32.lt_u ${advance('to', `(i32.const ${numBytes})`)} ${get('end')}))))`;
+}
+
+export type KernelName = 'height' | 'wideHeight' | 'width' | 'wideWidth' | 'bilinear' | 'mirror';
+
+const KERNELS: Readonly<Record<KernelName, (channels: number) => string>> = {
+  height: () => filter(HEIGHT, /* isWide */ false),
+  wideHeight: () => filter(HEIGHT, /* isWide */ true),
+  width: (channels) => filter(width(channels), /* isWide */ false),
+  wideWidth: (channels) => filter(width(channels), /* isWide */ true),
+  bilinear,
+  mirror,
+};
+
+/** Returns a module that imports `env.memory` and exports the kernel as `run`. */
+export function kernelText(name: KernelName, channels: 1 | 3): string {
+  return `(module (import "env" "memory" (memory 1)) ${KERNELS[name](channels)})`;
 }

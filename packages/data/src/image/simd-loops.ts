@@ -1,13 +1,12 @@
 import { wasm, WASM_PAGE_BYTES } from '@circlet/common/wasm';
 import { initialSum, type Neighbours, type PixelLoops, type Pixels, type Taps } from '@circlet/pixels';
 import compile from 'watr/compile';
-import { kernelsText, LOW_BITS } from './simd-kernels.ts';
+import type { ImageShape } from '../contract.ts';
+import { type KernelName, kernelText, LOW_BITS } from './simd-kernels.ts';
 
 type Kernel = (...addressesAndSizes: number[]) => void;
 
-interface Kernels extends Record<'height' | `${'width' | 'bilinear'}${1 | 3}`, Kernel> {
-  readonly memory: { readonly buffer: ArrayBuffer; grow(numPages: number): void };
-}
+type WebAssemblyApi = NonNullable<typeof wasm>;
 
 /** A WebAssembly memory never shrinks, so one that a large photo has grown beyond this is dropped. */
 const MAX_KEPT_BYTES = 64 * 2 ** 20;
@@ -16,19 +15,28 @@ const STRIP_ROWS = 16;
 /** The kernels work on blocks, which may reach this far beyond an image. */
 const [SPARE_ROWS, SPARE_BYTES] = [3, 16];
 
-let compiled: object | undefined;
-let instance: Kernels | undefined;
+const modules = new Map<string, object>();
+let current:
+  { readonly memory: InstanceType<WebAssemblyApi['Memory']>; readonly kernels: Map<string, Kernel> } | undefined;
 
-function kernels(): Kernels {
-  const { Module, Instance } = wasm as NonNullable<typeof wasm>;
-  compiled ??= new Module(compile(kernelsText()));
-  instance ??= new Instance(compiled).exports as Kernels;
-  return instance;
+function instance(): NonNullable<typeof current> {
+  return (current ??= { memory: new (wasm as WebAssemblyApi).Memory({ initial: 1 }), kernels: new Map() });
+}
+
+/** Compiles a kernel when it is first needed, which takes a few milliseconds. */
+function kernelOf(name: KernelName, channels: 1 | 3): Kernel {
+  const { Module, Instance } = wasm as WebAssemblyApi;
+  const { memory, kernels } = instance();
+  const key = name + channels;
+  if (!modules.has(key)) modules.set(key, new Module(compile(kernelText(name, channels))));
+  if (!kernels.has(key))
+    kernels.set(key, (new Instance(modules.get(key) as object, { env: { memory } }).exports as { run: Kernel }).run);
+  return kernels.get(key) as Kernel;
 }
 
 /** Returns the start of the kernels' memory, from which they read an image without copying it. The next use overwrites it. */
 export function workspace(numBytes: number): Uint8Array {
-  const { memory } = kernels();
+  const { memory } = instance();
   const numMissing = numBytes - memory.buffer.byteLength;
   if (numMissing > 0) memory.grow(Math.ceil(numMissing / WASM_PAGE_BYTES));
   return new Uint8Array(memory.buffer, 0, numBytes);
@@ -36,8 +44,8 @@ export function workspace(numBytes: number): Uint8Array {
 
 /** Returns values that stay as they are. They are copied if they lie in the workspace. */
 export function ownValues(values: Uint8Array): Uint8Array {
-  if (values.buffer !== instance?.memory.buffer) return values;
-  if (values.buffer.byteLength > MAX_KEPT_BYTES) instance = undefined;
+  if (values.buffer !== current?.memory.buffer) return values;
+  if (values.buffer.byteLength > MAX_KEPT_BYTES) current = undefined;
   return values.slice();
 }
 
@@ -51,7 +59,7 @@ interface Pass {
 /** Puts an image and two tables into the workspace, unless the image is there already, and finds room for the result. */
 function prepare(image: Pixels, height: number, width: number, first: Int32Array, second: Int32Array): Pass {
   const { channels, values } = image;
-  const isInside = values.buffer === kernels().memory.buffer;
+  const isInside = values.buffer === instance().memory.buffer;
   const source = isInside ? values.byteOffset : 0;
   const sourceEnd = source + values.length + SPARE_ROWS * image.width * channels + SPARE_BYTES;
   const numBytes = first.byteLength + second.byteLength + (height + SPARE_ROWS) * width * channels + SPARE_BYTES;
@@ -66,41 +74,69 @@ function prepare(image: Pixels, height: number, width: number, first: Int32Array
   return { source, tables: [begin, begin + first.byteLength], result };
 }
 
-/** Splits the weights as the kernels read them. An odd last tap is paired with a weight of zero. */
-function pairedWeights({ first, weights, numTaps }: Taps): Int32Array {
-  const paired = new Int32Array(first.length * 2 * Math.ceil(numTaps / 2));
-  const lowMask = (1 << LOW_BITS) - 1;
-  for (let position = 0, to = 0; position < first.length; position++) {
-    for (let i = position * numTaps, end = i + numTaps; i < end; i += 2) {
-      const one = weights[i] as number;
-      const next = i + 1 < end ? (weights[i + 1] as number) : 0;
-      paired[to++] = ((one >> LOW_BITS) & 0xffff) | ((next >> LOW_BITS) << 16);
-      paired[to++] = (one & lowMask) | ((next & lowMask) << 16);
-    }
-  }
-  return paired;
+interface Filter {
+  readonly isWide: boolean;
+  /** The weights as the kernels read them. An odd last tap is paired with a weight of zero. */
+  readonly paired: Int32Array;
+  /** The kernel's arguments after its tables. */
+  readonly numbers: readonly number[];
 }
 
-function tapArguments(taps: Taps, { tables }: Pass): number[] {
-  return [...tables, taps.first.length, 8 * Math.ceil(taps.numTaps / 2), initialSum(taps), taps.shift];
+function filterOf(taps: Taps): Filter {
+  const { first, weights, numTaps } = taps;
+  // Weights often fit in an int16 without the trailing zeros that they all have, which halves the products.
+  let [bits, magnitude] = [1 << taps.shift, 0];
+  for (let i = 0; i < weights.length; i++) {
+    bits |= weights[i] as number;
+    magnitude |= Math.abs(weights[i] as number);
+  }
+  const numZeros = 31 - Math.clz32(bits & -bits);
+  const isWide = magnitude >> numZeros >= 2 ** 15;
+  const lowMask = isWide ? (1 << LOW_BITS) - 1 : 0xffff;
+  const numPairs = Math.ceil(numTaps / 2);
+  const paired = new Int32Array(first.length * 2 * numPairs);
+  for (let position = 0, to = 0; position < first.length; position++) {
+    for (let i = position * numTaps, end = i + numTaps; i < end; i += 2) {
+      const one = (weights[i] as number) >> numZeros;
+      const next = i + 1 < end ? (weights[i + 1] as number) >> numZeros : 0;
+      paired[to++] = (one & lowMask) | ((next & lowMask) << 16);
+      paired[to++] = ((one >> LOW_BITS) & 0xffff) | ((next >> LOW_BITS) << 16);
+    }
+  }
+  return { isWide, paired, numbers: [first.length, 8 * numPairs, initialSum(taps) >> numZeros, taps.shift - numZeros] };
+}
+
+/** Flips an image horizontally, in place. */
+export function mirror(values: Uint8Array, { width, channels }: ImageShape): void {
+  const rowBytes = width * channels;
+  const target = SPARE_BYTES + values.length;
+  const memory = workspace(2 * target);
+  memory.set(values, SPARE_BYTES);
+  const kernel = kernelOf('mirror', channels);
+  for (let end = rowBytes; end <= values.length; end += rowBytes)
+    kernel(SPARE_BYTES + end, target + end - rowBytes, target + end);
+  values.set(memory.subarray(target, target + values.length));
 }
 
 /** These loops run in WebAssembly's SIMD instructions. Their results lie in the workspace, so pass the last one to `ownValues`. */
 export const SIMD_LOOPS: PixelLoops = {
   filterHeight(image: Pixels, taps: Taps): Pixels {
-    const pass = prepare(image, taps.first.length, image.width, taps.first, pairedWeights(taps));
+    const { isWide, paired, numbers } = filterOf(taps);
+    const pass = prepare(image, taps.first.length, image.width, taps.first, paired);
     const stride = image.width * image.channels;
     const target = pass.result.values.byteOffset;
-    kernels().height(pass.source, stride, target, stride, Math.ceil(stride / 16), ...tapArguments(taps, pass));
+    const kernel = kernelOf(isWide ? 'wideHeight' : 'height', image.channels);
+    kernel(pass.source, stride, target, stride, Math.ceil(stride / 16), ...pass.tables, ...numbers);
     return pass.result;
   },
 
   filterWidth(image: Pixels, taps: Taps): Pixels {
     const { height, channels } = image;
-    const pass = prepare(image, height, taps.first.length, taps.first, pairedWeights(taps));
+    const { isWide, paired, numbers } = filterOf(taps);
+    const pass = prepare(image, height, taps.first.length, taps.first, paired);
     const [sourceStride, targetStride] = [image.width * channels, taps.first.length * channels];
-    const kernel = kernels()[`width${channels}`];
-    const rest = tapArguments(taps, pass);
+    const kernel = kernelOf(isWide ? 'wideWidth' : 'width', channels);
+    const rest = [...pass.tables, ...numbers];
     for (let row = 0; row < height; row += STRIP_ROWS) {
       const target = pass.result.values.byteOffset + row * targetStride;
       const numBlocks = Math.ceil(Math.min(STRIP_ROWS, height - row) / 4);
@@ -120,7 +156,7 @@ export const SIMD_LOOPS: PixelLoops = {
       if (columns.after[column] !== columns.before[column]) fractions[column] = columns.fractions[column] as number;
     }
     const { source, tables, result } = prepare(image, height, width, offsets, fractions);
-    const kernel = kernels()[`bilinear${channels}`];
+    const kernel = kernelOf('bilinear', channels);
     for (let row = 0, to = result.values.byteOffset; row < height; row++, to += width * channels) {
       const upper = source + (rows.before[row] as number) * image.width * channels;
       const lower = source + (rows.after[row] as number) * image.width * channels;

@@ -94,7 +94,7 @@ const [LARGE_PHOTO_PIXELS, LARGE_PHOTO_BYTES] = [1280 * 960, 2 ** 19];
 /** Tells, without decoding it, whether a photo takes so long that small ones should not wait for it. */
 export function isLargePhoto(bytes: Uint8Array): boolean {
   const jpeg = maybeJpegTraits(bytes);
-  return jpeg === null ? bytes.length > LARGE_PHOTO_BYTES : jpeg.numPixels > LARGE_PHOTO_PIXELS;
+  return jpeg === null ? bytes.length > LARGE_PHOTO_BYTES : jpeg.height * jpeg.width > LARGE_PHOTO_PIXELS;
 }
 
 /** Decodes a baseline JPEG on a system without the native library. It returns null for a damaged file. */
@@ -120,11 +120,10 @@ async function loadDecoder(): Promise<Decoder> {
   return { jpeg: new JPEGDecoder(), numFailures: 0 };
 }
 
-interface JpegTraits {
+interface JpegTraits extends Size {
   /** This is false only if the file certainly has no orientation to apply. */
   readonly mayBeTurned: boolean;
   readonly isCmyk: boolean;
-  readonly numPixels: number;
 }
 
 /**
@@ -134,7 +133,7 @@ interface JpegTraits {
 export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < 4 || view.getUint16(0) !== START_OF_IMAGE) return null;
-  const traits = { mayBeTurned: false, isCmyk: false, numPixels: 0 };
+  const traits = { mayBeTurned: false, isCmyk: false, height: 0, width: 0 };
   for (let offset = 2; offset + 10 <= bytes.length; offset += 2 + view.getUint16(offset + 2)) {
     const marker = view.getUint16(offset);
     if (marker === START_OF_SCAN) break;
@@ -142,7 +141,8 @@ export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
       traits.mayBeTurned ||= !isUprightExif(bytes.subarray(offset + 4, offset + 2 + view.getUint16(offset + 2)));
     if (marker < BASELINE_FRAME || marker > PROGRESSIVE_FRAME) continue;
     traits.isCmyk = view.getUint8(offset + 9) === 4;
-    traits.numPixels = view.getUint16(offset + 5) * view.getUint16(offset + 7);
+    traits.height = view.getUint16(offset + 5);
+    traits.width = view.getUint16(offset + 7);
   }
   return traits;
 }

@@ -1,6 +1,7 @@
 import { luma } from '@circlet/pixels';
 import type { ImageShape } from '../contract.ts';
 import { defineTransform, type RawImage, type TransformDefinition } from '../custom/define.ts';
+import { mirror } from '../image/simd-loops.ts';
 import type { Known } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, type RandomStream, randomUse } from '../random.ts';
@@ -195,33 +196,6 @@ function shift({ data: values, height, width, channels }: RawImage, dy: number, 
   const to = from + Math.abs(dx) * channels;
   for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes)
     values.fill(fill, rowStart + from, rowStart + to);
-}
-
-/** `mirror` reuses this copy of its input. One spare byte lets it read the last RGB pixel as an int32. */
-let unflipped = new Uint8Array(0);
-
-/** Flips an image horizontally, in place. */
-export function mirror(values: Uint8Array, { width, channels }: ImageShape): void {
-  const rowBytes = width * channels;
-  if (channels === 1) {
-    for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes)
-      values.subarray(rowStart, rowStart + rowBytes).reverse();
-    return;
-  }
-  if (unflipped.length <= values.length) unflipped = new Uint8Array(values.length + 1);
-  unflipped.set(values);
-  const source = new DataView(unflipped.buffer);
-  const target = new DataView(values.buffer, values.byteOffset, values.length);
-  // For speed, each 3-byte pixel is copied as 4 bytes, and the next pixel overwrites the extra byte. The image's last
-  // pixel has no room for that byte, so it is copied separately.
-  const lastPixel = values.length - 3;
-  for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes) {
-    const end = Math.min(rowStart + rowBytes, lastPixel);
-    for (let to = rowStart, from = rowStart + rowBytes - 3; to < end; to += 3, from -= 3) {
-      target.setInt32(to, source.getInt32(from, true), true);
-    }
-  }
-  values.set(unflipped.subarray(values.length - rowBytes, values.length - rowBytes + 3), lastPixel);
 }
 
 function toGrey(values: Uint8Array): void {

@@ -60,9 +60,12 @@ function blendWithConstant(values: Uint8Array, grey: number, factor: number): vo
 }
 
 function blendWithPixelLuma(values: Uint8Array, factor: number): void {
+  const steps = Float32Array.from({ length: 511 }, (_, index) => fround(factor) * (index - 255));
+  const clamped = new Uint8ClampedArray(values.buffer, values.byteOffset, values.length);
   for (let offset = 0; offset < values.length; offset += 3) {
     const grey = lumaAt(values, offset);
-    for (let c = offset; c < offset + 3; c++) values[c] = blend(grey, values[c] as number, factor);
+    for (let c = offset; c < offset + 3; c++)
+      clamped[c] = fround(grey + (steps[(values[c] as number) - grey + 255] as number)) | 0;
   }
 }
 
@@ -77,38 +80,55 @@ function meanLuma(values: Uint8Array, channels: 1 | 3): number {
   return Math.round(sum / (values.length / channels));
 }
 
-/** Converts to PIL's 8-bit HSV, adds `shift` to the hue modulo 256, and converts back. The roundings to float32 are PIL's. */
+/** The sixth of the colour circle in which each hue lies, and how far it is into it. */
+const SECTORS = Uint8Array.from({ length: 256 }, (_, hue) => Math.floor((hue * 6) / 255) % 6);
+const FRACTIONS = Float32Array.from({ length: 256 }, (_, hue) => ((hue * 6) / 255) % 1);
+/** From highest to lowest, the channels in sectors 0 to 5 are RGB, GRB, GBR, BGR, BRG and RBG. */
+const CHANNEL_ORDER = Uint8Array.of(0, 1, 2, 1, 0, 2, 1, 2, 0, 2, 1, 0, 2, 0, 1, 0, 2, 1);
+
+/** The hue of each colour, by its differences red − green and green − blue, which alone decide it. */
+let hues: Uint8Array | undefined;
+
+/** Returns the hue in PIL's 8-bit HSV. The roundings to float32 are PIL's. */
+function hueOf(red: number, green: number, blue: number): number {
+  const value = Math.max(red, green, blue);
+  const chroma = value - Math.min(red, green, blue);
+  const redGap = fround((value - red) / chroma);
+  const greenGap = fround((value - green) / chroma);
+  const blueGap = fround((value - blue) / chroma);
+  // The hue is first measured in sixths of the colour circle, with red at 0, green at 2 and blue at 4.
+  const sixths = fround(
+    red === value ? blueGap - greenGap : green === value ? 2 + redGap - blueGap : 4 + greenGap - redGap,
+  );
+  const turns = sixths / 6 + 1;
+  return Math.trunc(fround(turns - Math.floor(turns)) * 255);
+}
+
+/** Converts to PIL's 8-bit HSV, adds `shift` to the hue modulo 256, and converts back. Tables replace branches, which photos would mispredict. */
 function shiftHue(values: Uint8Array, shift: number): void {
+  const hueTable = (hues ??= new Uint8Array(512 * 512).map((_, index) =>
+    hueOf((index >> 9) - 255, 0, 255 - (index & 511)),
+  ));
   for (let offset = 0; offset < values.length; offset += 3) {
     const red = values[offset] as number;
     const green = values[offset + 1] as number;
     const blue = values[offset + 2] as number;
-    const value = Math.max(red, green, blue);
-    const chroma = value - Math.min(red, green, blue);
+    const value = larger(larger(red, green), blue);
+    const chroma = value + larger(larger(-red | 0, -green | 0), -blue | 0);
     if (chroma === 0) continue;
-    const redGap = fround((value - red) / chroma);
-    const greenGap = fround((value - green) / chroma);
-    const blueGap = fround((value - blue) / chroma);
-    // The hue is first measured in sixths of the colour circle, with red at 0, green at 2 and blue at 4.
-    const sixths = fround(
-      red === value ? blueGap - greenGap : green === value ? 2 + redGap - blueGap : 4 + greenGap - redGap,
-    );
-    const turns = sixths / 6 + 1;
-    const hue = (Math.trunc(fround(turns - Math.floor(turns)) * 255) + shift) & 255;
-    const saturation = fround(Math.trunc(fround(chroma / value) * 255) / 255);
-
-    // Back in RGB, the sixth of the circle (sector) decides which channel is highest (`value`), `middle` and `low`.
-    const unwrappedSector = Math.floor((hue * 6) / 255);
-    const fraction = fround((hue * 6) / 255 - unwrappedSector);
-    const sector = unwrappedSector % 6;
-    const low = Math.round(value * (1 - saturation));
+    const hue = ((hueTable[((red - green + 255) << 9) + green - blue + 255] as number) + shift) & 255;
+    const saturation = fround(((fround(chroma / value) * 255) | 0) / 255);
+    const sector = SECTORS[hue] as number;
+    const fraction = FRACTIONS[hue] as number;
     // The middle channel rises in even sectors and falls in odd ones.
-    const middle = Math.round(
-      value * (1 - (sector % 2 === 0 ? saturation * (1 - fraction) : fround(saturation * fraction))),
-    );
-    // From highest to lowest, the channels in sectors 0 to 5 are RGB, GRB, GBR, BGR, BRG and RBG.
-    values[offset] = sector === 0 || sector === 5 ? value : sector === 1 || sector === 4 ? middle : low;
-    values[offset + 1] = sector === 1 || sector === 2 ? value : sector === 0 || sector === 3 ? middle : low;
-    values[offset + 2] = sector === 3 || sector === 4 ? value : sector === 2 || sector === 5 ? middle : low;
+    const drop = (sector & 1) === 0 ? saturation * (1 - fraction) : fround(saturation * fraction);
+    values[offset + (CHANNEL_ORDER[3 * sector] as number)] = value;
+    values[offset + (CHANNEL_ORDER[3 * sector + 1] as number)] = (value * (1 - drop) + 0.5) | 0;
+    values[offset + (CHANNEL_ORDER[3 * sector + 2] as number)] = (value * (1 - saturation) + 0.5) | 0;
   }
+}
+
+/** Returns the larger of two integers without a branch. */
+function larger(a: number, b: number): number {
+  return a - ((a - b) & ((a - b) >> 31));
 }

@@ -42,11 +42,22 @@ export function resample(
   filter: ResampleFilter,
   loops: PixelLoops = PLAIN_LOOPS,
 ): Pixels {
-  const across = width === image.width ? image : loops.filterWidth(image, tapsFor(image.width, width, FILTERS[filter]));
-  return height === image.height ? across : loops.filterHeight(across, tapsFor(image.height, height, FILTERS[filter]));
+  const across = width === image.width ? image : loops.filterWidth(image, tapsFor(image.width, width, filter));
+  return height === image.height ? across : loops.filterHeight(across, tapsFor(image.height, height, filter));
 }
 
-function tapsFor(inSize: number, outSize: number, { support: filterSupport, weight }: Filter): Taps {
+/** The images of a data set often have one size, and computing their taps costs as much as applying them. */
+const recentTaps = new Map<string, Taps>();
+const MAX_RECENT = 16;
+
+function tapsFor(inSize: number, outSize: number, filter: ResampleFilter): Taps {
+  const key = `${filter} ${inSize} ${outSize}`;
+  if (recentTaps.size > MAX_RECENT) recentTaps.clear();
+  if (!recentTaps.has(key)) recentTaps.set(key, computeTaps(inSize, outSize, FILTERS[filter]));
+  return recentTaps.get(key) as Taps;
+}
+
+function computeTaps(inSize: number, outSize: number, { support: filterSupport, weight }: Filter): Taps {
   const scale = inSize / outSize;
   const filterScale = Math.max(1, scale);
   const support = filterSupport * filterScale;
