@@ -2,11 +2,9 @@ import { fileURLToPath } from 'node:url';
 import { createSampler, type ImageDataset, imageLoader } from '@circlet/data';
 import { cpuSecondsOf } from '../cpu-seconds.ts';
 import { startLineProcess } from '../line-process.ts';
-import { SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
+import type { Pipeline } from './pipeline.ts';
 
-/** Both sides pad each image with this many black pixels before the random crop. */
-const PADDING = 4;
 /** Both sides prefetch this many batches for each decoder process. */
 const AHEAD_PER_PROCESS = 4;
 
@@ -27,16 +25,19 @@ export interface Reader extends AsyncDisposable {
 }
 
 /** Opens the loader that Circlet's workers use. */
-export function ourReader(dataset: ImageDataset, { batch, processes }: InputOptions): Reader {
+export function ourReader(
+  dataset: ImageDataset,
+  pipeline: Pipeline,
+  { batch, processes, isEvaluation }: InputOptions,
+): Reader {
   const ahead = AHEAD_PER_PROCESS * processes;
   const loader = imageLoader(dataset, {
-    shape: { height: SIDE, width: SIDE, channels: 3 },
+    ...pipeline,
     seed: 1,
     processes,
     prefetch: ahead,
-    // A face data set is far too large for the cache, and PyTorch decodes in every epoch too.
+    // A large data set does not fit in the cache, and PyTorch decodes in every epoch too.
     cache: false,
-    augment: { padCrop: { pixels: PADDING }, flip: 0.5 },
   });
   const sampler = createSampler(dataset, { kind: 'shuffled', seed: 1, shardSize: batch, globalBatch: batch });
   const numBatches = sampler.stepsPerEpoch;
@@ -46,7 +47,7 @@ export function ourReader(dataset: ImageDataset, { batch, processes }: InputOpti
     async epoch(look) {
       const request = (step: number) => ({
         items: sampler.shard(epoch, step, 0),
-        augment: { epoch, step, shard: 0 },
+        augment: isEvaluation ? null : { epoch, step, shard: 0 },
       });
       let images = 0;
       let total = 0;
@@ -57,21 +58,27 @@ export function ourReader(dataset: ImageDataset, { batch, processes }: InputOpti
         while (announced < Math.min(step + ahead, numBatches)) loader.prefetch(request(announced++));
         const loaded = await loader.load(request(step));
         images += loaded.labels.length;
-        if (look) total += loaded.images.reduce((sum, value) => sum + value, 0);
+        if (look) total += loaded.images.reduce((sum, value) => sum + value, 0) / (loaded.images.length / batch);
+        loader.recycle?.(loaded);
       }
       const seconds = (performance.now() - start) / 1000;
       epoch++;
       const cpuSeconds = cpuSecondsOf(processIds) - cpuBefore;
-      return { seconds, cpuSeconds, images, mean: look ? total / (images * SIDE * SIDE * 3) : null };
+      return { seconds, cpuSeconds, images, mean: look ? total / images : null };
     },
     [Symbol.asyncDispose]: () => loader[Symbol.asyncDispose](),
   };
 }
 
 /** Starts peers/torch_input.py. */
-export async function peerReader(python: string, folder: string, { batch, processes }: InputOptions): Promise<Reader> {
+export async function peerReader(
+  python: string,
+  folder: string,
+  pipeline: Pipeline,
+  { batch, processes }: InputOptions,
+): Promise<Reader> {
   const script = fileURLToPath(new URL('../../peers/torch_input.py', import.meta.url));
-  const values = { folder, batch, workers: processes, padding: PADDING };
+  const values = { folder, batch, workers: processes, pipeline: JSON.stringify(pipeline) };
   const peer = startLineProcess('the peer', python, [
     script,
     ...Object.entries(values).map(([name, value]) => `--${name}=${value}`),

@@ -1,8 +1,9 @@
 import { type ImageDataset, openFolder } from '@circlet/data';
 import { type Pair, row, type Summary, summarise } from '../report.ts';
 import { type Epoch, ourReader, peerReader } from './epochs.ts';
-import { jpegFolder, SIDE } from './jpeg-folder.ts';
+import { imageFolder } from './image-folder.ts';
 import type { InputOptions } from './options.ts';
+import { type Pipeline, pipelineOf } from './pipeline.ts';
 
 /** The results that `--json` prints. */
 export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' | 'peerSecondsPerStep'> {
@@ -13,27 +14,34 @@ export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' |
   /** The same ratio in CPU time, which other programs on the host disturb less. */
   readonly cpuGeomean: number | null;
   readonly imagesPerCpuSecond: number;
+  readonly peerImagesPerCpuSecond: number | null;
   readonly pairs: readonly Pair[];
   readonly processes: number;
   readonly versions: { readonly ours: string; readonly peer: string | null };
 }
 
-/** The two sides' mean pixels may differ by this many of 255 levels, because their crops and JPEG decoders differ. */
-const MEAN_TOLERANCE = 1;
+/** The two sides' mean pixels may differ by this many of 255 levels, because their random augmentations differ. */
+const MEAN_TOLERANCE = 5;
 
 export async function timeInput(options: InputOptions): Promise<InputReport> {
-  await using folder = await jpegFolder(options.images, options.data);
+  const pipeline = pipelineOf(options);
+  await using folder = await imageFolder(options);
   await using dataset = await openFolder(folder.path);
   console.log(
-    `${options.images} JPEG files of ${SIDE}×${SIDE}, ${(folder.bytes / options.images / 1000).toFixed(1)} kB each, batches of ` +
+    `${options.recipe} on ${options.images} files, ${(folder.bytes / options.images / 1000).toFixed(1)} kB each, batches of ` +
       `${options.batch}, ${options.processes} decoding processes; thousands of images a second, in turn`,
   );
-  return await timeReading(dataset, folder.path, options);
+  return await timeReading(dataset, folder.path, pipeline, options);
 }
 
-async function timeReading(dataset: ImageDataset, path: string, options: InputOptions): Promise<InputReport> {
-  await using ours = ourReader(dataset, options);
-  await using peer = options.peerPython === null ? null : await peerReader(options.peerPython, path, options);
+async function timeReading(
+  dataset: ImageDataset,
+  path: string,
+  pipeline: Pipeline,
+  options: InputOptions,
+): Promise<InputReport> {
+  await using ours = ourReader(dataset, pipeline, options);
+  await using peer = options.peerPython === null ? null : await peerReader(options.peerPython, path, pipeline, options);
   console.log('pair               circlet      peer     ratio');
   const pairs: Pair[] = [];
   const cpuPairs: Pair[] = [];
@@ -57,12 +65,13 @@ async function timeReading(dataset: ImageDataset, path: string, options: InputOp
   const { secondsPerStep, peerSecondsPerStep, geomean } = summarise(pairs);
   const cpu = summarise(cpuPairs);
   return {
-    ratios: geomean === null ? {} : { [`jpeg${SIDE} ${options.processes} processes`]: geomean },
+    ratios: geomean === null ? {} : { [`${options.recipe} ${options.processes} processes`]: geomean },
     geomean,
     imagesPerSecond: options.images / secondsPerStep,
     peerImagesPerSecond: peerSecondsPerStep === null ? null : options.images / peerSecondsPerStep,
     cpuGeomean: cpu.geomean,
     imagesPerCpuSecond: options.images / cpu.secondsPerStep,
+    peerImagesPerCpuSecond: cpu.peerSecondsPerStep === null ? null : options.images / cpu.peerSecondsPerStep,
     pairs,
     processes: options.processes,
     versions: { ours: ours.version, peer: peer?.version ?? null },
