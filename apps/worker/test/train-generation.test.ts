@@ -122,6 +122,23 @@ it.each([
 });
 
 it.each([
+  ['a large model passes over short epochs', 24e6, 0, 1_000, false],
+  ['a large model saves after long epochs', 24e6, 0, 61_000, true],
+  ['a small model saves after short epochs', 1e5, 0, 1_000, true],
+  ["a large model keeps the user's interval", 24e6, 1, 1_000, true],
+])('%s', async (_name, numParameters, everySteps, stepMs, savesEarly) => {
+  const run = twoWorkers({ 'checkpoints.everySteps': everySteps, 'checkpoints.everyMinutes': 0 });
+  for (const { clock, trainer, data } of run.ranks) {
+    Object.assign(trainer, { numParameters });
+    Object.defineProperty(data, 'sampler', { value: { ...data.sampler, stepsPerEpoch: 2 } });
+    Object.defineProperty(clock, 'nowMs', { get: () => trainer.step * stepMs });
+  }
+  await run.train();
+  expect(run.checkpoints().length > 1).toBe(savesEarly);
+  expect(bodies(run.ranks[0], 'checkpointMissed')).toEqual([]);
+});
+
+it.each([
   ['saves no checkpoint', true],
   ['names no file of skipped batches', false],
 ])('%s before the coordinator has confirmed its ledger', async (_what, finite) => {

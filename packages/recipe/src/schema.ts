@@ -162,7 +162,9 @@ const recipe = z.strictObject({
     .strictObject({
       everySteps: nonNegativeInt
         .default(0)
-        .describe('Saves a checkpoint every this many steps. 0 saves at the end of each epoch.'),
+        .describe(
+          'Saves a checkpoint every this many steps. 0 saves at the end of an epoch, unless the last checkpoint is younger than 2.5 s for each million parameters (at most 5 minutes).',
+        ),
       everyMinutes: nonNegative
         .optional()
         .describe('Also saves a checkpoint when the last one is this many minutes old. 0 turns that off. Default: 5.'),

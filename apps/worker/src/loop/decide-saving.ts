@@ -33,6 +33,8 @@ export interface WriterFacts {
   readonly isBackingOff?: boolean;
   /** Whether rank 0 has waited a moment for it. */
   readonly hasWaited?: boolean;
+  /** Whether it is so young that one which is only due is not worth its cost. */
+  readonly isRecent?: boolean;
   readonly hasHeardStop?: boolean;
   readonly hasLeaver?: boolean;
 }
@@ -59,8 +61,9 @@ export type SavingAction = Preparation | 'train' | 'skip' | 'give way' | LoopExi
  * validation, and a newcomer. The files in test/scenarios specify it.
  */
 export function decideSaving(facts: SharedFacts, writer: WriterFacts): SavingAction {
-  const { isValidationDue, isCheckpointDue, isCheckpointRequired, isCheckpointOwed, cannotRead, newcomer } = facts;
+  const { isValidationDue, isCheckpointRequired, isCheckpointOwed, cannotRead, newcomer } = facts;
   const { stage, hasJustBegun, hasWaited, hasLeaver } = writer;
+  const isCheckpointDue = facts.isCheckpointDue && !writer.isRecent;
   const isStopping = facts.hasAgreedToStop || writer.hasHeardStop;
   if (writer.isLost && !hasJustBegun) return 'owe';
   if (isValidationDue && !isStopping && !hasLeaver && !cannotRead) return 'validate';

@@ -37,11 +37,19 @@ export interface SavingDependencies extends CheckpointDependencies {
 }
 
 const DEFAULT_EVERY_MINUTES = 5;
+/** A checkpoint's cost follows the model's size, and so does the least time between two. ResNet50 gets about a minute. */
+const MIN_MS_PER_MILLION_PARAMETERS = 2_500;
 
 export function generationSaving(dependencies: SavingDependencies): Saving {
   const { trainer, recipe, data, progress, group, ended, runFolder, saves } = dependencies;
   const { phases, validation, replicas, mayLackMemory, isStopped, hasLeaver } = dependencies;
   const { isDue, isPermanent } = checkpointSchedule(recipe.checkpoints, data.sampler.stepsPerEpoch, progress);
+  const bySizeMs = Math.min(
+    60_000 * DEFAULT_EVERY_MINUTES,
+    (MIN_MS_PER_MILLION_PARAMETERS * trainer.numParameters) / 1e6,
+  );
+  // Only the ends of epochs are passed over. An interval that the user has set is kept.
+  const minAgeMs = recipe.checkpoints.everySteps > 0 ? 0 : bySizeMs;
   let newcomer: SharedFacts['newcomer'] = 'new';
 
   function sharedFacts(occasion: Occasion): SharedFacts {
@@ -68,6 +76,7 @@ export function generationSaving(dependencies: SavingDependencies): Saving {
       const action = decideSaving(facts, {
         ...known,
         ...saves.factsOf(progress.begunCheckpoint?.step, performance.now() - beginMs),
+        isRecent: saves.ageMs < minAgeMs,
         hasHeardStop: known.hasHeardStop || isStopped(),
         hasLeaver: known.hasLeaver || hasLeaver(),
       });
