@@ -98,6 +98,32 @@ describe('rateMeter', () => {
     }
   });
 
+  const taking = (step: number, gradients: number, checkpoint = 0): Progress => ({
+    ...progressAt(step),
+    seconds: [
+      { phase: 'gradients', seconds: gradients },
+      { phase: 'checkpoint', seconds: checkpoint },
+    ],
+  });
+  const steady = { isMeasured: true, imagesPerSecond: 128, recentImagesPerSecond: 128 };
+
+  it('leaves out every step that compiles, and knows no speed before another', () => {
+    const rateOf = rateMeter();
+    const compiling = (step: number): Progress => ({ ...taking(step, 100), isWarmUp: true });
+    expect(rateOf(compiling(0), run, 100_000).isMeasured).toBe(false);
+    expect(rateOf(compiling(1), run, 200_000).isMeasured).toBe(false);
+    expect(rateOf(taking(2, 0.5), run, 200_500)).toMatchObject(steady);
+    expect(rateOf(compiling(3), run, 300_500)).toMatchObject({ ...steady, recentSecondsLeft: 48 });
+    expect(rateOf(taking(4, 0.5), run, 301_000)).toMatchObject({ ...steady, remainingSeconds: 47.5 });
+    expect(stepRate(compiling(3))).toBeNaN();
+  });
+
+  it('is not misled by the outage before a take-over, or by the reports that then arrive together', () => {
+    const rateOf = rateMeter();
+    for (const progress of [taking(50, 0.5), taking(51, 0.5), taking(52, 0.5, 300)])
+      expect(rateOf(progress, run, 400_000)).toMatchObject(steady);
+  });
+
   it('counts from where a resumed run began', () => {
     const rateOf = rateMeter();
     const resumed = { ...run, firstStep: 50 };

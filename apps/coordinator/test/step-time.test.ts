@@ -6,6 +6,7 @@ import { watchStepTime } from '../src/cluster/health/step-time/watch-step-time.t
 import { findStraggler } from '../src/cluster/health/stragglers/find-straggler.ts';
 import { accumulateTimings, emptyTimings } from '../src/cluster/health/stragglers/rank-timings.ts';
 import { describeEvent } from '../src/cluster/output/event-text.ts';
+import { OpenStep } from '../src/cluster/health/step-time/open-step.ts';
 import { rateMeter, rateNow } from '../src/cluster/output/rate-meter.ts';
 import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/run-folder/step-time.ts';
 import { emptyProgress } from './support/membership-events.ts';
@@ -469,10 +470,20 @@ describe('the speed and the time left', () => {
     expect(rateNow(rate, 10, 31).recentSecondsLeft).toBe(2 * rate.recentSecondsLeft);
   });
 
+  it('do not take a compilation for a stall', () => {
+    const openSeconds = (phase: string): number => {
+      const step = new OpenStep(0);
+      step.heard(phase, 1_000);
+      return step.seconds(30_000);
+    };
+    expect([openSeconds('gradients'), openSeconds('compiling')]).toEqual([30, 0]);
+  });
+
   it('are known for steps that take longer than that minute', () => {
     for (const count of [1, 3]) {
       const secondsLeft = 200 * (100_000 - count);
       expect(rateAfter(steps(count, 200))).toEqual({
+        isMeasured: count > 1,
         imagesPerSecond: 0.05,
         remainingSeconds: secondsLeft,
         recentImagesPerSecond: 0.05,

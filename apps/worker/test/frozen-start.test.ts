@@ -16,7 +16,8 @@ it('stops early only after the frozen start, and reports its steps as cheaper on
 
   const [{ sent, metrics, trainer }] = run.ranks;
   const bodies = (wanted: string) => sent.filter(({ kind }) => kind === wanted).map(({ body }) => body);
-  const progress = bodies('progress') as { frozenStepsLeft: number; frozenSaving: number }[];
+  const progress = bodies('progress') as { frozenStepsLeft: number; frozenSaving: number; isWarmUp: boolean }[];
+  expect(progress.map(({ isWarmUp }) => isWarmUp)).toEqual([true, false, false, false, false]);
   expect(progress.map(({ frozenStepsLeft }) => frozenStepsLeft)).toEqual([3, 2, 1, 0, 0]);
   expect(progress.map(({ frozenSaving }) => frozenSaving > 0.3)).toEqual([true, true, true, true, false]);
   const flops = (await totalsOf(metrics)).find(({ metric }) => metric.includes('flops'))!.value;

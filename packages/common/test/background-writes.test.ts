@@ -11,6 +11,17 @@ afterEach(() => fs.rmSync(folder, { recursive: true }));
 
 const nextTurn = () => new Promise(setImmediate);
 
+it('keeps writes an interval apart, except for one that is awaited', async () => {
+  const write = vi.fn(() => Promise.resolve());
+  const start = backgroundWriter(join(folder, 'file'), write, undefined, 3_600_000);
+  await start();
+  void start();
+  await nextTurn();
+  expect(write).toHaveBeenCalledTimes(1);
+  await writesDone(folder);
+  expect(write).toHaveBeenCalledTimes(2);
+});
+
 it('has one write under way, and lets all later calls share the next', async () => {
   const ends: (() => void)[] = [];
   const write = backgroundWriter(join(folder, 'file'), () => new Promise((resolve) => ends.push(resolve)));

@@ -32,9 +32,11 @@ it("writes curves that TensorBoard's reader takes, whole across a resume from an
     const { stdout } = await python([reader, join(place.path, 'second/tensorboard'), mode], { PYTHONPATH: packages });
     const curves = JSON.parse(stdout) as Record<string, [step: number, value: number][]>;
     const stepsOf = (tag: string): number[] | undefined => curves[tag]?.map(([step]) => step);
-    for (const name of ['loss', 'learning_rate', 'gradient_norm', 'images_per_second']) {
+    for (const name of ['loss', 'learning_rate', 'gradient_norm']) {
       expect(stepsOf(`train/${name}`)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
     }
+    // A step that compiles has no speed.
+    expect(stepsOf('train/images_per_second')?.[0]).toBeGreaterThan(1);
     expect(stepsOf('validation/recallAt1')?.filter((step) => step < 8)).toEqual([2, 4, 6]);
     expect(curves['train/loss']?.at(-1)).toEqual([8, Math.fround(report.loss)]);
     const hyperparameters = { 'losses.0.gamma': 80, 'losses.0.kind': 'pair-circle', 'head.sharded': false };

@@ -45,6 +45,7 @@ export function stepReporting(
 ): StepReporting {
   const { images, rank } = local;
   const isRankZero = rank === 0;
+  let lastReportMs: number | undefined;
   return {
     onLoaded() {
       // These are the corrupt images that the loader has replaced since the last call.
@@ -72,6 +73,8 @@ export function stepReporting(
       const hasCompiled = flight.wasOverridden(pending.beginMs - 1000 * (seconds['waiting for data'] ?? 0));
       stepTiming.step(step, seconds, pending, { images, hasCompiled });
       if (!isRankZero) return;
+      const isWarmUp = lastReportMs === undefined || flight.wasOverridden(lastReportMs);
+      lastReportMs = performance.now();
       link.send('progress', {
         step,
         epoch: data.epochAfter(step + 1),
@@ -87,6 +90,7 @@ export function stepReporting(
         batch,
         frozenStepsLeft: Math.max(0, recipe.freezeBackbone.steps - step - 1),
         frozenSaving: flops > 0 ? 1 - flops / local.flops : 0,
+        isWarmUp,
         positiveQuantiles: quantilesOf(similarities, 'positive'),
         negativeQuantiles: quantilesOf(similarities, 'negative'),
       });

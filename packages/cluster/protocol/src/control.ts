@@ -58,7 +58,7 @@ export interface ControlBodies {
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints' | 'cmc'>;
   readonly progress: FieldsWithOptional<
     circlet.control.Progress,
-    'waitedSeconds' | 'meanBatchCosine' | 'frozenStepsLeft' | 'frozenSaving'
+    'waitedSeconds' | 'meanBatchCosine' | 'frozenStepsLeft' | 'frozenSaving' | 'isWarmUp'
   >;
   readonly checkpointSaved: FieldsWithOptional<circlet.control.CheckpointSaved, 'seconds'>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;

@@ -99,6 +99,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     meanBatchCosine: double,
     frozenStepsLeft: u32,
     frozenSaving: double,
+    isWarmUp: fc.boolean(),
   }),
   totals: fc.record({
     totals: fc.array(fc.record({ metric: text, labels: texts, value: double }), { maxLength: 3 }),

@@ -179,9 +179,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const onStep = (progress: ControlBodies['progress'], atMs: number): void => {
     const { step, loss, learningRate, meanPositive, meanNegative } = progress;
     epoch = progress.epoch;
-    if (run !== null) speed = rateOf(progress, { ...run, worldSize: worldSize() }, atMs);
+    const estimate = run && rateOf(progress, { ...run, worldSize: worldSize() }, atMs);
+    speed = estimate?.isMeasured === true ? estimate : null;
     const rate = stepRate(progress);
-    imagesPerSecond = Number.isNaN(imagesPerSecond) ? rate : imagesPerSecond + EMA_WEIGHT * (rate - imagesPerSecond);
+    if (Number.isNaN(imagesPerSecond)) imagesPerSecond = rate;
+    else if (!Number.isNaN(rate)) imagesPerSecond += EMA_WEIGHT * (rate - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
     // Workers count steps from 0, and the dashboard from 1.
     // A long curve merges steps and shows the range of their losses, which for one step is the loss itself.

@@ -228,7 +228,8 @@ export function observeRun(
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
           if (runOutline !== null) {
-            rate = rateOf(message.body, runOutline, lastMs);
+            const estimate = rateOf(message.body, runOutline, lastMs);
+            rate = estimate.isMeasured ? estimate : null;
             reporter.progress(message.body, runOutline);
           }
           learning.step(message.body);

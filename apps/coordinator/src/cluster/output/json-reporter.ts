@@ -26,7 +26,7 @@ export function eventReporter(
     warn: (text) => emit('warning', { text }, 'warn'),
     progress({ seconds, ...progress }, run) {
       const phases = Object.fromEntries(seconds.map((entry) => [entry.phase, entry.seconds]));
-      const rate = rateOf({ seconds, ...progress }, run, nowMs());
+      const { isMeasured: _followsFromWarmUp, ...rate } = rateOf({ seconds, ...progress }, run, nowMs());
       emit('step', { ...progress, totalSteps: run.totalSteps, ...rate, seconds: phases });
     },
     workers: () => undefined,

@@ -10,56 +10,80 @@ export interface Rate {
   readonly recentSecondsLeft: number;
 }
 
+export interface Estimate extends Rate {
+  /** This is false while there has been nothing but warm-up steps, whose figures people are not shown. */
+  readonly isMeasured: boolean;
+}
+
 export const RECENT_SECONDS = 60;
 
+/** Sums over the steps that were timed. Work is counted in full steps. */
+interface Totals {
+  readonly steps: number;
+  readonly work: number;
+  readonly pausedSeconds: number;
+  /** The time without pauses, by the reports' arrival and by their own account. */
+  readonly arrivalSeconds: number;
+  readonly ownSeconds: number;
+}
+
+const NOTHING: Totals = { steps: 0, work: 0, pausedSeconds: 0, arrivalSeconds: 0, ownSeconds: 0 };
+
+/** Reports that arrive in a burst, as after a take-over, took at least as long as they say. */
+function secondsBetween(from: Totals, to: Totals): number {
+  return Math.max(to.arrivalSeconds - from.arrivalSeconds, to.ownSeconds - from.ownSeconds);
+}
+
 /**
- * Returns a function that estimates throughput and remaining time, and must be given every step. It leaves out the
- * first step, which includes compilation, as soon as there is a second.
+ * Returns a function that estimates throughput and remaining time, and must be given every step. It leaves out
+ * warm-up steps, which compile or follow a change of the workers, as soon as there is another.
  *
  * A validation may take longer than the whole recent window. So the pauses between steps count with their mean over
  * the job, and the recent speed neither drops after a validation nor ignores it.
  *
- * Work is counted in full steps. One of a frozen start counts by its share of their floating-point operations.
+ * A step of a frozen start counts by its share of a full step's floating-point operations.
  */
-export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Rate {
-  let first: { readonly step: number; readonly atMs: number } | null = null;
-  let numSteps = 0;
-  let work = 0;
-  let pausedSeconds = 0;
-  /** These marks are at least a second apart, on a clock that stops during pauses. */
-  const marks: { readonly work: number; readonly seconds: number }[] = [];
+export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Estimate {
+  let last: { readonly step: number; readonly atMs: number } | null = null;
+  let totals = NOTHING;
+  /** These earlier totals are at least a second apart. */
+  const marks = [NOTHING];
   return (progress, { firstStep, startedAtMs, totalSteps }, nowMs) => {
-    const { step, images, seconds: phases, frozenStepsLeft = 0, frozenSaving = 0 } = progress;
+    const { step, images, seconds: phases, frozenStepsLeft = 0, frozenSaving = 0, isWarmUp = false } = progress;
     const stepWork = 1 - frozenSaving;
-    const phaseSeconds = phases.reduce((sum, { seconds }) => sum + seconds, 0);
-    if (first !== null) {
-      numSteps++;
-      work += stepWork;
-      pausedSeconds += phaseSeconds - stepSeconds(progress);
+    const ownSeconds = stepSeconds(progress);
+    const pause = phases.reduce((sum, { seconds }) => sum + seconds, 0) - ownSeconds;
+    const sinceLast = (nowMs - (last?.atMs ?? nowMs)) / 1000;
+    const steps = step - (last?.step ?? step);
+    last = { step, atMs: nowMs };
+    // A pause that began before the last report arrived has waited for a take-over.
+    if (steps > 0 && !isWarmUp && pause <= sinceLast + 1) {
+      totals = {
+        steps: totals.steps + steps,
+        work: totals.work + steps * stepWork,
+        pausedSeconds: totals.pausedSeconds + pause,
+        arrivalSeconds: totals.arrivalSeconds + sinceLast - pause,
+        ownSeconds: totals.ownSeconds + steps * ownSeconds,
+      };
+      while (marks[1] !== undefined && secondsBetween(marks[1], totals) >= RECENT_SECONDS) marks.shift();
+      if (secondsBetween(marks.at(-1) as Totals, totals) >= 1) marks.push(totals);
     }
-    first ??= { step, atMs: nowMs };
 
-    let meanSeconds = (nowMs - first.atMs) / 1000 / (step - first.step);
-    if (step <= first.step) {
-      const [stepsSoFar, elapsed] = [Math.max(1, step - firstStep + 1), (nowMs - startedAtMs) / 1000];
-      // A lone first step is timed by its own phases, because `elapsed` includes one-time work such as a linear probe.
-      meanSeconds = stepsSoFar === 1 && phaseSeconds > 0 ? Math.min(phaseSeconds, elapsed) : elapsed / stepsSoFar;
-    }
-
-    const now = { work, seconds: nowMs / 1000 - pausedSeconds };
-    if (now.seconds >= (marks.at(-1)?.seconds ?? -Infinity) + 1) marks.push(now);
-    while ((marks[1]?.seconds ?? Infinity) <= now.seconds - RECENT_SECONDS) marks.shift();
-    const [oldest = now] = marks;
-    const fullStepSeconds =
-      numSteps === 0 ? meanSeconds / stepWork : (now.seconds - oldest.seconds) / (work - oldest.work);
-    const meanPause = pausedSeconds / Math.max(1, numSteps);
-    const meanWork = numSteps === 0 ? stepWork : work / numSteps;
+    // Until a step has been timed, this one's own account stands for all.
+    const elapsedPerStep = (nowMs - startedAtMs) / 1000 / Math.max(1, step - firstStep + 1);
+    const all =
+      totals.steps > 0 ? totals : { ...NOTHING, steps: 1, work: stepWork, ownSeconds: ownSeconds || elapsedPerStep };
+    const [oldest = NOTHING] = marks;
+    const fullStepSeconds = secondsBetween(oldest, all) / (all.work - oldest.work);
+    const meanPause = all.pausedSeconds / all.steps;
+    const meanSeconds = secondsBetween(NOTHING, all) / all.steps + meanPause;
 
     const stepsLeft = Math.max(0, totalSteps - step - 1);
     const workLeft = stepsLeft - Math.min(stepsLeft, frozenStepsLeft) * frozenSaving;
     return {
+      isMeasured: totals.steps > 0 || (!isWarmUp && step !== firstStep),
       imagesPerSecond: images / Math.max(MIN_STEP_SECONDS, meanSeconds),
-      remainingSeconds: (workLeft / meanWork) * meanSeconds,
+      remainingSeconds: (workLeft / (all.work / all.steps)) * meanSeconds,
       recentImagesPerSecond: images / Math.max(MIN_STEP_SECONDS, stepWork * fullStepSeconds + meanPause),
       recentSecondsLeft: Math.max(0, workLeft * fullStepSeconds + stepsLeft * meanPause),
     };

@@ -8,8 +8,8 @@ export function stepSeconds({ seconds }: Pick<Progress, 'seconds'>): number {
   return seconds.reduce((sum, timing) => sum + (STEP_PHASES.has(timing.phase) ? timing.seconds : 0), 0);
 }
 
-/** Returns the images per second of one step, or NaN if its phases were not reported. */
-export function stepRate(progress: Pick<Progress, 'images' | 'seconds'>): number {
+/** Returns the images per second of one step, or NaN if it is a warm-up or its phases were not reported. */
+export function stepRate(progress: Pick<Progress, 'images' | 'seconds' | 'isWarmUp'>): number {
   const seconds = stepSeconds(progress);
-  return seconds > 0 ? progress.images / seconds : NaN;
+  return seconds > 0 && progress.isWarmUp !== true ? progress.images / seconds : NaN;
 }

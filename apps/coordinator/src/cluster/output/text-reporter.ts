@@ -3,7 +3,7 @@ import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent, type Fields } from './event-text.ts';
-import { type Rate, rateMeter } from './rate-meter.ts';
+import { type Estimate, rateMeter } from './rate-meter.ts';
 import { formatReport } from './report-text.ts';
 import type { Progress, Reporter, RunShape } from './reporter.ts';
 import { type ToldCauses, toldCauses } from './told-causes.ts';
@@ -42,7 +42,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
   const isLive = display.isTerminal && !quiet;
   const rateOf = rateMeter();
   const causes = toldCauses(nowMs);
-  let latest: { readonly progress: Progress; readonly run: RunShape; readonly rate: Rate } | null = null;
+  let latest: { readonly progress: Progress; readonly run: RunShape; readonly rate: Estimate } | null = null;
   let workers: readonly WorkerFacts[] = [];
   let silentSinceMs: number | null = null;
   let isOver = false;
@@ -152,13 +152,13 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
 }
 
 /** Formats a log line such as `epoch 1.3/24  step 39/744  loss 41.020  419 images/s  2 min 6 s left  2 workers`. */
-function plainProgress(progress: Progress, run: RunShape, rate: Rate): string {
+function plainProgress(progress: Progress, run: RunShape, rate: Estimate): string {
   const workers = `${run.worldSize} worker${run.worldSize === 1 ? '' : 's'}`;
   return [...progressParts(progress, run, rate), workers].join('  ');
 }
 
 /** Formats the terminal's progress line, dropping parts until it fits `width`. `phases` sums up the workers, or is empty. */
-function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: string, width: number): string {
+function liveProgress(progress: Progress, run: RunShape, rate: Estimate, phases: string, width: number): string {
   const [epoch, step, loss, speed, left] = progressParts(progress, run, rate);
   const bar = progressBar((progress.step + 1) / run.totalSteps, BAR_CELLS);
   const lines = [
@@ -171,14 +171,13 @@ function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: str
   return lines.find(({ length }) => length <= width) ?? (step ?? '').slice(0, Math.max(0, width));
 }
 
-function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] {
+function progressParts(progress: Progress, run: RunShape, rate: Estimate): string[] {
   const epochs = (run.totalSteps + (run.stepOffset ?? 0)) / run.stepsPerEpoch;
   const estimates = [`${formatSpeed(rate.recentImagesPerSecond)} images/s`, `${duration(rate.recentSecondsLeft)} left`];
   return [
     `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
     `step ${progress.step + 1}/${run.totalSteps}`,
     `loss ${progress.loss.toFixed(3)}`,
-    // A job's first step includes the compilation, so its speed may be a hundredth of the others'.
-    ...(progress.step === run.firstStep ? [] : estimates),
+    ...(rate.isMeasured ? estimates : []),
   ];
 }

@@ -18,6 +18,7 @@ export class OpenStep {
   readonly #beginMs: number;
   #lastHeardMs: number;
   #lastPart: StepPart = 'images';
+  #hasCompiled = false;
 
   constructor(nowMs: number) {
     this.#beginMs = this.#lastHeardMs = nowMs;
@@ -25,6 +26,7 @@ export class OpenStep {
 
   /** Takes a worker's phase, and returns whether that has added to `time`. */
   heard(phase: string, nowMs: number): boolean {
+    this.#hasCompiled ||= phase === 'compiling';
     // A wait for the disk hides the phase that needs the images.
     const reading = this.#lastPart === 'validation' ? 'validation' : 'images';
     const part = phase === 'waiting for the disk' ? reading : PART_OF_PHASE.get(phase);
@@ -39,8 +41,8 @@ export class OpenStep {
     this.#lastHeardMs = nowMs;
   }
 
-  /** Returns how long the step has taken so far, without the pauses before it. */
+  /** Returns how long the step has taken so far, without the pauses before it. One that compiles is never overdue. */
   seconds(nowMs: number): number {
-    return (nowMs - this.#beginMs) / 1000 - secondsOf(this.time, PAUSES);
+    return this.#hasCompiled ? 0 : (nowMs - this.#beginMs) / 1000 - secondsOf(this.time, PAUSES);
   }
 }

@@ -21,6 +21,8 @@ import {
 const FILE_BYTES = 8 * 2 ** 20;
 /** TensorBoard keeps the first hyperparameters that it reads, so they have the first file, which a resume rewrites. */
 const HYPERPARAMETERS_FILE = 'events.out.tfevents.000000.circlet';
+/** Each write opens the file and checks the run's lock, which is too much for every step of a GPU. */
+const WRITE_INTERVAL_MS = 1_000;
 /** After a failed write, such as on a full disk, nothing is written for this long. */
 const RETRY_MS = 60_000;
 /** This many steps may wait for a disk that stalls or fails. Any further ones are dropped. */
@@ -93,20 +95,25 @@ export function tensorboardLog({ folder: run, resumedRun, hyperparameters, warn 
     await append();
   }
 
-  const write = backgroundWriter(folder, async () => {
-    const steps = [...pending];
-    try {
-      await writeSteps(steps);
-      pending.splice(0, steps.length);
-      failedAtMs = null;
-    } catch (error) {
-      if (failedAtMs === null)
-        warn(`Cannot write to ${folder}: ${(error as Error).message}. TensorBoard may lack some steps.`);
-      failedAtMs = monotonicMs();
-      // The file may end in half a record, so nothing more can be appended to it.
-      file = null;
-    }
-  });
+  const write = backgroundWriter(
+    folder,
+    async () => {
+      const steps = [...pending];
+      try {
+        await writeSteps(steps);
+        pending.splice(0, steps.length);
+        failedAtMs = null;
+      } catch (error) {
+        if (failedAtMs === null)
+          warn(`Cannot write to ${folder}: ${(error as Error).message}. TensorBoard may lack some steps.`);
+        failedAtMs = monotonicMs();
+        // The file may end in half a record, so nothing more can be appended to it.
+        file = null;
+      }
+    },
+    /* onFailing */ undefined,
+    WRITE_INTERVAL_MS,
+  );
   const add = (values: StepScalars | null): void => {
     if (values !== null && pending.length < MAX_PENDING_STEPS) pending.push(values);
   };
