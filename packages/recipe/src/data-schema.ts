@@ -161,7 +161,7 @@ const data = z.strictObject({
       kernel: z
         .enum(RESIZE_KERNELS)
         .default('linear')
-        .describe('Interpolation method. The pil-… methods match Pillow bit for bit, and are slower.'),
+        .describe('Interpolation method. The pil-… methods match Pillow bit for bit.'),
       fit: z
         .enum(['fill', 'cover'])
         .default('fill')

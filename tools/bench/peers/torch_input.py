@@ -58,7 +58,8 @@ def main():
     torch.set_num_threads(1)
     loader = torch.utils.data.DataLoader(
         ImageFolder(args.folder, T.Compose(transforms(**args.pipeline))),
-        batch_size=args.batch, shuffle=True, num_workers=args.workers, persistent_workers=True, prefetch_factor=4
+        batch_size=args.batch, shuffle=True, num_workers=args.workers, persistent_workers=True, prefetch_factor=4,
+        multiprocessing_context="fork",
     )
     print(json.dumps({"version": f"torch {torch.__version__}, Pillow {PIL.__version__}"}), flush=True)
     for line in sys.stdin:

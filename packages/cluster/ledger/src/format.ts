@@ -47,10 +47,7 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
   let wholeBytes = 0;
   // An older ledger may name the same images millions of times, so equal texts share their memory.
   const texts = new Map<string, string>();
-  const shared = (text: string): string => {
-    if (!texts.has(text)) texts.set(text, text);
-    return texts.get(text) as string;
-  };
+  const shared = (text: string): string => texts.getOrInsert(text, text);
   for (;;) {
     const end = bytes.indexOf(NEWLINE, wholeBytes);
     if (end < 0) return { records, chain, wholeBytes, tornBytes: bytes.length - wholeBytes, damage: null };

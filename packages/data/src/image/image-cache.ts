@@ -58,6 +58,7 @@ export function cacheSlot(descriptor: number, numImages: number, imageBytes: num
  */
 export async function openHostCache(run: RunCache, key: unknown, numBytes: number): Promise<number | null> {
   const name = `circlet-images-${run.identify(key)}`;
+  if (numBytes < MIN_SHARED_BYTES) return openMemoryFile(name);
   let descriptor: number | null = null;
   await run.get({
     format: 'images-1',
@@ -66,7 +67,7 @@ export async function openHostCache(run: RunCache, key: unknown, numBytes: numbe
       descriptor = openMemoryFile(name);
       return Promise.resolve(`/proc/${process.pid}/fd/${descriptor}`);
     },
-    isWorthKeeping: () => numBytes >= MIN_SHARED_BYTES,
+    isWorthKeeping: () => true,
     isUsable(path) {
       descriptor = maybeOpenNamed(path, name);
       return Promise.resolve(descriptor !== null);

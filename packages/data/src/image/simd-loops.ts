@@ -28,10 +28,10 @@ function kernelOf(name: KernelName, channels: 1 | 3): Kernel {
   const { Module, Instance } = wasm as WebAssemblyApi;
   const { memory, kernels } = instance();
   const key = name + channels;
-  if (!modules.has(key)) modules.set(key, new Module(compile(kernelText(name, channels))));
-  if (!kernels.has(key))
-    kernels.set(key, (new Instance(modules.get(key) as object, { env: { memory } }).exports as { run: Kernel }).run);
-  return kernels.get(key) as Kernel;
+  return kernels.getOrInsertComputed(key, () => {
+    const module = modules.getOrInsertComputed(key, () => new Module(compile(kernelText(name, channels))));
+    return (new Instance(module, { env: { memory } }).exports as { run: Kernel }).run;
+  });
 }
 
 /** Returns the start of the kernels' memory, from which they read an image without copying it. The next use overwrites it. */
