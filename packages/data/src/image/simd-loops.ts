@@ -29,7 +29,10 @@ function kernelOf(name: KernelName, channels: 1 | 3): Kernel {
   const { memory, kernels } = instance();
   const key = name + channels;
   return kernels.getOrInsertComputed(key, () => {
-    const module = modules.getOrInsertComputed(key, () => new Module(compile(kernelText(name, channels))));
+    const module = modules.getOrInsertComputed(
+      key,
+      () => new Module(compile(kernelText(name, channels)) as Uint8Array),
+    );
     return (new Instance(module, { env: { memory } }).exports as { run: Kernel }).run;
   });
 }

@@ -6,6 +6,8 @@ import type { InputOptions } from './options.ts';
 
 /** Each class folder gets this many images. */
 const PER_CLASS = 16;
+/** Noise takes far longer to make than to load, so this many files of it are copied in turn. */
+const NUM_NOISES = 64;
 
 export interface ImageFolder extends AsyncDisposable {
   readonly path: string;
@@ -14,15 +16,17 @@ export interface ImageFolder extends AsyncDisposable {
 
 /** Copies the photos in `data`, or else writes JPEG files of blurred noise at quality 90, which compresses about as well. */
 export async function imageFolder({ images, data, size }: InputOptions): Promise<ImageFolder> {
-  const photos = data === null ? null : await photosIn(data);
+  const photos = data === null ? [] : await photosIn(data);
   const path = await mkdtemp(join(tmpdir(), 'circlet-bench-input-'));
   let bytes = 0;
   for (let index = 0; index < images; index++) {
     const folder = join(path, `class${Math.floor(index / PER_CLASS)}`);
     await mkdir(folder, { recursive: true });
-    const photo = photos?.[index % photos.length];
+    const isNew = data === null && index < NUM_NOISES;
+    const photo = isNew ? undefined : photos[index % photos.length];
     const file = join(folder, `${index}${extname(photo ?? 'noise.jpg')}`);
     await (photo === undefined ? writeNoise(file, size, index) : copyFile(photo, file));
+    if (isNew) photos.push(file);
     bytes += (await stat(file)).size;
   }
   return { path, bytes, [Symbol.asyncDispose]: () => rm(path, { recursive: true }) };
