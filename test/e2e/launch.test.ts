@@ -123,7 +123,7 @@ describe('a run of two workers', () => {
     expect(lastJson(audit)).toMatchObject({
       isProven: true,
       trainedPositions: images,
-      replaced: expect.arrayContaining([expect.objectContaining({ run: 2, image: CORRUPT })]) as unknown,
+      replaced: [{ run: 1, image: CORRUPT }],
       plan: { numImages: 24, globalBatch: 12, stepsPerEpoch: 2 },
     });
   });
