@@ -78,6 +78,28 @@ it('gives the embeddings of the embed command for every kind of input, and fails
   await expect(model.embed(A)).rejects.toMatchObject({ code: 'CIRCLET_MODEL_CLOSED' });
 });
 
+it('embeds the boxes of raw frames from a buffer that is filled again, and refuses unknown options', async () => {
+  await using model = await loadModel(at('one'), { threads: 1 });
+  const expected = (await model.embed([A, B])).map((row) => [...row].map((value): unknown => expect.closeTo(value, 4)));
+  const [a, b] = [A, B].map((path) => readFileSync(path).subarray(-16 * 16)) as [Buffer, Buffer];
+  const frame = { data: Buffer.alloc(16 * 32), width: 16, height: 32, channels: 1 } as const;
+  const boxes = [[0, 16, 16, 32], [99, 0, 120, 16]];
+  const calls = [[b, a], [a, b]].map((halves) => {
+    frame.data.set(Buffer.concat(halves));
+    return model.embed(frame, { boxes });
+  });
+  const whole = model.embed({ ...frame, data: frame.data.subarray(0, a.length), height: 16 });
+  frame.data.fill(0);
+  const rows = [...(await Promise.all(calls)).flat(), await whole];
+  expect(rows.map((row) => row && [...row])).toEqual([expected[0], null, expected[1], null, expected[0]]);
+  expect(await model.embed(frame, { boxes: [] })).toEqual([]);
+
+  const options = { box: boxes[0] } as never;
+  await expect(model.embed(A, options)).rejects.toThrow("'box'");
+  await expect(model.embedFaces(A, options)).rejects.toThrow("'box'");
+  await expect(model.compare(A, B, options)).rejects.toThrow("'box'");
+});
+
 it('rejects a missing model and an unknown option', async () => {
   await expect(loadModel(at('none'))).rejects.toMatchObject({ code: 'CIRCLET_WORKER_USAGE' });
   await expect(loadModel(at('one'), { thread: 1 } as never)).rejects.toThrow("Did you mean 'threads'");

@@ -1,13 +1,13 @@
 import { fileURLToPath } from 'node:url';
 import { isInstance } from '@circlet/common/internal/realms';
 import type { Threshold } from '@circlet/common/threshold';
-import type { EmbeddedFace, FaceSearch } from '@circlet/index';
+import type { EmbeddedFace, FaceSearch, ImageSource } from '@circlet/index';
 import { type CallOptions, loadCore } from './call.ts';
 import type { CompareOptions, CompareResult } from './compare.ts';
 import type { PrecisionOption } from './model-options.ts';
 
-/** The contents of an image file, such as a Buffer, or its path or `file:` URL. */
-export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
+/** The contents of an image file, its path or `file:` URL, or raw pixels. A call copies bytes and pixels before it returns. */
+export type ImageInput = ImageSource;
 
 /** The options of {@link loadModel}. Its `signal` stops only the loading. */
 export interface LoadModelOptions extends Omit<CallOptions, 'flags'>, PrecisionOption {
@@ -35,6 +35,14 @@ export interface Model extends AsyncDisposable {
   readonly threshold: Threshold | null;
   /** The threshold that the model's makers recommend, as OpenCV does for SFace. It applies if `threshold` is null. */
   readonly publishedThreshold?: number | undefined;
+  /**
+   * Returns the embedding of each box of an image, given as left, top, right and bottom in pixels. A face model takes the
+   * face in the box. A box outside the image, or without a face, gets null.
+   */
+  embed(
+    image: ImageInput,
+    options: Pick<CallOptions, 'signal'> & { readonly boxes: readonly (readonly number[])[] },
+  ): Promise<(Float32Array | null)[]>;
   /** Returns the L2-normalised embedding of an image, so the dot product of two is their cosine similarity. */
   embed(image: ImageInput, options?: Pick<CallOptions, 'signal'>): Promise<Float32Array>;
   /** Returns the embeddings of any number of images, in their order. */

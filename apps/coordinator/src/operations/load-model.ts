@@ -4,19 +4,23 @@ import { types } from 'node:util';
 import { locateModel } from '@circlet/checkpoint/internal';
 import { pendingCalls, readable, UsageError } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
-import { type EmbeddedFace, type FaceSearch, markEmbedding } from '@circlet/index';
+import { type EmbeddedFace, type FaceSearch, type ImageSource as ImageInput, markEmbedding } from '@circlet/index';
+import { checkedBoxes, embedBoxes, snapshotOf } from '@circlet/index/internal';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
 import { type ModelProcess, startModelProcess } from '../cluster/processes/model-process.ts';
 import { withDownloads } from './use-model.ts';
 
-/** The contents of an image file, or its path. */
-export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
+interface EmbedOptions {
+  readonly boxes?: readonly (readonly number[])[] | undefined;
+  readonly signal?: AbortSignal;
+}
 
 /** A model that stays loaded in a worker process. The package `circlet` documents its methods. */
 export interface LoadedModel extends ModelInfo, AsyncDisposable {
   /** An index records this option, so that it can search a photo again for smaller faces. */
   readonly minFaceSize?: number | undefined;
+  embed(image: ImageInput, options: EmbedOptions & { readonly boxes: unknown }): Promise<(Float32Array | null)[]>;
   embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
   embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
   embedFaces(image: ImageInput, options?: FaceSearch & { readonly signal?: AbortSignal }): Promise<EmbeddedFace[]>;
@@ -93,24 +97,38 @@ export async function loadModel(
     }
     return embeddings;
   }
-  const embed = (images: unknown, { signal: stop }: { readonly signal?: AbortSignal } = {}) =>
-    trackCall(async () => (Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0]));
+  async function embedFaces(image: unknown, search: FaceSearch, stop?: AbortSignal): Promise<EmbeddedFace[]> {
+    const { scope = 'all', face: chosenFace } = search;
+    const images = [checkedImage(image, 0)];
+    const [faces = []] = (await withinLimit(1, async () => {
+      stop?.throwIfAborted();
+      return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: chosenFace });
+    })) as EmbeddedFace[][];
+    return faces.map((face) => ({ ...face, embedding: markEmbedding(face.embedding.slice(), info.sha256) }));
+  }
+  async function embed(images: unknown, given: EmbedOptions = {}): Promise<unknown> {
+    const { boxes, signal: stop } = checkedOptions('embed', given, ['boxes', 'signal']);
+    if (boxes === undefined) return Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0];
+    if (Array.isArray(images)) throw new UsageError('embed: boxes belong to one image. Call it for each image.');
+    // These calls are not tracked, because `close` must let them finish the call that it waits for.
+    const model = {
+      ...info,
+      embed: (crops: readonly unknown[]) => embedAll(crops, stop),
+      embedFaces: (photo: unknown) => embedFaces(photo, {}, stop),
+    };
+    const found = await embedBoxes(model, checkedImage(images, 0), checkedBoxes(boxes));
+    return found.map((box) => box?.embedding ?? null);
+  }
 
   return {
     ...info,
     minFaceSize: userOptions.minFaceSize,
-    embed: embed as LoadedModel['embed'],
-    embedFaces: (image, { signal: stop, scope = 'all', face: chosenFace } = {}) =>
+    embed: ((images: unknown, given?: EmbedOptions) => trackCall(() => embed(images, given))) as LoadedModel['embed'],
+    embedFaces: (image, given = {}) =>
+      trackCall(() => embedFaces(image, checkedOptions('embedFaces', given, ['scope', 'face', 'signal']), given.signal)),
+    compare: (first, second, given = {}) =>
       trackCall(async () => {
-        const images = [checkedImage(image, 0)];
-        const [faces = []] = (await withinLimit(1, async () => {
-          stop?.throwIfAborted();
-          return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: chosenFace });
-        })) as EmbeddedFace[][];
-        return faces.map((face) => ({ ...face, embedding: markEmbedding(face.embedding.slice(), info.sha256) }));
-      }),
-    compare: (first, second, { threshold, far } = {}) =>
-      trackCall(async () => {
+        const { threshold, far } = checkedOptions('compare', given, ['threshold', 'far']);
         const pair = [first, second].map(checkedImage);
         const call = { method: 'compare', calibration: info.threshold, choice: { threshold, far } } as const;
         const result = await withinLimit(2, async () => callWorker({ ...call, images: await readBlobs(pair) }));
@@ -135,13 +153,20 @@ export async function loadModel(
   };
 }
 
-/** Returns an image as its contents or an absolute path. @throws UsageError */
-function checkedImage(image: unknown, index: number): Uint8Array | Blob | string {
+/** @throws UsageError for an unknown option */
+function checkedOptions<Options extends object>(method: string, options: Options, known: readonly string[]): Options {
+  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  if (unknown === undefined) return options;
+  throw new UsageError(`${method} has no option '${readable(unknown, 60)}'. Its options are ${known.join(', ')}.`);
+}
+
+/** Returns an image as a copy of its contents, or as an absolute path. @throws UsageError, IndexError */
+function checkedImage(given: unknown, index: number): Uint8Array | Blob | string {
+  const image: unknown = snapshotOf(given as ImageInput);
   if (types.isUint8Array(image) || isInstance(image, Blob)) return image;
-  if (types.isAnyArrayBuffer(image)) return new Uint8Array(image);
   if (typeof image !== 'string' && !isInstance(image, URL)) {
     const type = Object.prototype.toString.call(image).slice('[object '.length, -1);
-    throw new UsageError(`Image ${index + 1} is of type ${type}. Pass the bytes of an image file, or its path.`);
+    throw new UsageError(`Image ${index + 1} is of type ${type}. Pass the bytes of an image file, its path, or raw pixels as { data, width, height, channels }.`);
   }
   const text = String(image);
   if (text.startsWith('file://')) return fileURLToPath(text);

@@ -1,7 +1,7 @@
 import type { Pixels } from '@circlet/pixels';
 import type { ImageLocation, Images } from '../core/image-dataset.ts';
 import { alignedFace, templateOfAnySize } from '../transforms/align/align-face.ts';
-import { cropRegion, type Region } from '../transforms/crop-region.ts';
+import { clippedBox, cropRegion, type Region } from '../transforms/crop-region.ts';
 import { decodePixels } from './decode.ts';
 import { imageReader } from './read-image.ts';
 import { loadSharp } from './sharp.ts';
@@ -60,6 +60,20 @@ export async function croppedFiles(
   const files = regions.map(async (region) => {
     if (region.landmarks === undefined) return await encodePng(cropRegion(whole, region));
     return await encodeJpeg(alignedFace(whole, region.landmarks, FACE_FILE_SHAPE));
+  });
+  return await Promise.all(files);
+}
+
+/** Works as {@link croppedFiles} on boxes, but returns null for one that holds no pixel of the image. */
+export async function maybeCroppedFiles(
+  bytes: Uint8Array,
+  boxes: readonly (readonly number[])[],
+  range: RangeOptions,
+): Promise<(Buffer | null)[]> {
+  const whole = await decodePixels(bytes, undefined, range);
+  const files = boxes.map(async (box) => {
+    const { width, height } = clippedBox(whole, box);
+    return width < 1 || height < 1 ? null : await encodePng(cropRegion(whole, { box }));
   });
   return await Promise.all(files);
 }

@@ -61,6 +61,10 @@ function readValues<Values extends Uint8Array | Uint16Array>(
   const minBytes = isBinary ? numValues * (maxValue > 255 ? 2 : 1) : 2 * numValues - 1;
   if (reader.bytes.length - reader.at < minBytes) throw new Error('PGM or PPM data ends early');
   const values = new ArrayType(numValues);
+  if (isBinary && maxValue === 255) {
+    values.set(reader.bytes.subarray(reader.at, reader.at + numValues));
+    return values;
+  }
   for (let i = 0; i < numValues; i++) {
     const value = isBinary ? nextBinary(reader, maxValue) : nextNumber(reader);
     if (value > maxValue) throw new Error(`PGM or PPM value ${value} above its maximum ${maxValue}`);

@@ -10,6 +10,17 @@ export interface Region {
   readonly box?: readonly number[];
 }
 
+/** Returns the part of a box that lies in the image, in whole pixels. It may be empty. */
+export function clippedBox(
+  { width, height, scale = 1 }: Reduced<Pixels>,
+  box: readonly number[],
+): Readonly<Record<'left' | 'top' | 'width' | 'height', number>> {
+  const [left = 0, top = 0, right = 0, bottom = 0] = box.map((edge, index) =>
+    Math.min(Math.max(Math.round(edge * scale), 0), index % 2 === 0 ? width : height),
+  );
+  return { left, top, width: right - left, height: bottom - top };
+}
+
 /**
  * Aligns the face if the region has landmarks, and otherwise crops to its box. A box that reaches over the edge is clipped.
  *
@@ -17,13 +28,9 @@ export interface Region {
  */
 export function cropRegion(image: Reduced<Pixels>, { landmarks, box }: Region): Pixels {
   const { channels, scale = 1 } = image;
-  const scaled = (coordinates: readonly number[]): number[] => coordinates.map((value) => value * scale);
-  if (landmarks !== undefined) return alignFace(image, scaled(landmarks));
+  if (landmarks !== undefined) return alignFace(image, landmarks.map((value) => value * scale));
   if (box === undefined) return image;
-  const [left = 0, top = 0, right = 0, bottom = 0] = scaled(box).map((edge, index) =>
-    Math.min(Math.max(Math.round(edge), 0), index % 2 === 0 ? image.width : image.height),
-  );
-  const [width, height] = [right - left, bottom - top];
+  const { left, top, width, height } = clippedBox(image, box);
   if (width < 1 || height < 1) {
     throw new Error(`the box ${box.join(' ')} is outside the image of ${image.width}×${image.height} pixels`);
   }

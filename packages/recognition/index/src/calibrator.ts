@@ -3,11 +3,14 @@
 // 1. A sample of the index's own items (probes) is run as queries. Their similarities are the scores. This takes
 //    thousands of searches, so the scores are shared through the store, and reused until enough items have changed.
 // 2. The threshold is chosen from the scores for a target: the fraction of unknown queries that may get a label.
+//
+// The first step runs in the background, while queries use the last scores, or else those of a few probes.
 import { calibrationAt, chooseThreshold, type Scores } from './choose-threshold.ts';
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
 import { IndexError, IndexInputError } from './errors.ts';
 import { checkedRate, checkedThreshold } from './inputs.ts';
 import { runJob } from './maintenance.ts';
+import { measureScores } from './measure-scores.ts';
 import type { Store, StoreState } from './store.ts';
 
 const DEFAULT_TARGET = 0.01;
@@ -15,14 +18,19 @@ const DEFAULT_TARGET = 0.01;
 const STALE_FRACTION = 0.1;
 /** An index of fewer items than this is measured after every change, which is cheap. */
 const SMALL_INDEX = 100;
-/** An index of more items than this answers with stale scores while it measures in the background. */
+/** For an index of more items than this, even a command accepts stale scores. */
 const LARGE_INDEX = 2000;
 /** There are enough probes for about 20 false identifications at the index's target, within these bounds. */
 const [MIN_PROBES, MAX_PROBES] = [2000, 100_000];
+/** Without usable scores, this many probes give a first estimate. */
+const FEW_PROBES = 40;
+const ESTIMATE_WARNING = `The index is being calibrated. Until then, its threshold is estimated from ${FEW_PROBES} items.`;
 
 export interface Calibrator {
-  /** Returns the threshold and its error rates. Missing or stale scores are measured again. */
+  /** Returns the threshold and its error rates. Missing or stale scores are measured again in the background. */
   current(options: IdentifyOptions): Promise<Calibration>;
+  /** Waits for a measurement that is due, so that the answers of a command do not depend on timing. */
+  settle(): Promise<void>;
   /** Measures the scores now, and stores a given target. */
   recalibrate(target: number | undefined): Promise<Calibration>;
   /** Abandons a measurement in the background. */
@@ -55,7 +63,18 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
       if (threshold !== undefined) checkedThreshold(threshold);
       if (rate !== undefined) checkedRate(rate);
       const state = await store.state();
-      return calibrationOf(await cache.get(state), state, { threshold, falseIdentificationRate: rate });
+      const options = { threshold, falseIdentificationRate: rate };
+      const measured = await cache.get(state, /* waits */ state.count < SMALL_INDEX);
+      if (measured !== null) return calibrationOf(measured, state, options);
+      if (threshold !== undefined) {
+        return { threshold, basis: 'given', falseIdentificationRate: null, missRate: null, warnings: [], doubts: [] };
+      }
+      const estimated = calibrationOf(await cache.estimate(state), state, options);
+      return { ...estimated, warnings: [ESTIMATE_WARNING, ...estimated.warnings] };
+    },
+    async settle() {
+      const state = await store.state();
+      if ((await cache.get(state, /* waits */ state.count <= LARGE_INDEX)) === null) await cache.get(state, true);
     },
     async recalibrate(rate) {
       const state = await store.state();
@@ -75,26 +94,38 @@ class ScoreCache {
   #version = 0;
   /** The running measurement, which concurrent calls share. */
   #refreshing: Promise<Scores> | null = null;
+  #estimate: Promise<Scores> | null = null;
 
   constructor(store: Store, model: IndexModel) {
     this.#store = store;
     this.#model = model;
   }
 
-  async get(state: StoreState): Promise<Scores> {
+  /** Begins a measurement unless the scores are fresh. Without waiting for it, the result is null if none are usable. */
+  async get(state: StoreState, waits: boolean): Promise<Scores | null> {
     const storedVersion = state.calibrations;
     if (storedVersion !== this.#version) this.#load(await this.#store.readScores(), storedVersion);
     // This loops because a measurement that another call began may be stale by the time it ends.
     while (freshnessOf(this.#scores, state) !== 'fresh') {
       this.#refreshing ??= this.measure(state, null).finally(() => (this.#refreshing = null));
-      if (freshnessOf(this.#scores, state) === 'stale' && state.count > LARGE_INDEX) {
+      if (!waits) {
         // An error is ignored here, because searches report a broken store, and the next call measures again.
         this.#refreshing.catch(() => undefined);
         break;
       }
       await this.#refreshing;
     }
-    return this.#scores as Scores;
+    return freshnessOf(this.#scores, state) === 'unusable' ? null : this.#scores;
+  }
+
+  /** Returns the scores of a few probes, which concurrent calls share. */
+  async estimate(state: StoreState): Promise<Scores> {
+    const known = this.#estimate;
+    const scores = (await known?.catch(() => null)) ?? null;
+    if (this.#estimate === known && freshnessOf(scores, state) === 'unusable') {
+      this.#estimate = measureScores(this.#store, this.#model, FEW_PROBES).then((few) => ({ ...few, numTrained: 0 }));
+    }
+    return await (this.#estimate as Promise<Scores>);
   }
 
   #load(json: string | null, version: number): void {

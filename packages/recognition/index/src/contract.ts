@@ -1,10 +1,11 @@
 import type { Threshold } from '@circlet/common/threshold';
+import type { RawImage } from '@circlet/data/define';
 
 // An index holds labelled embeddings (items). To enrol is to add one, and a stranger is a query whose label is not
 // enrolled. An unnamed group is a cluster of items with a generated label, such as `group-3`.
 
-/** An image file, as its path or its bytes. */
-export type ImageSource = string | URL | Uint8Array | ArrayBuffer | Blob;
+/** An image file, as its path or its bytes, or raw pixels. A call copies bytes and pixels before it returns. */
+export type ImageSource = string | URL | Uint8Array | ArrayBuffer | Blob | RawImage;
 
 /** An image, or its embedding by the index's model. */
 export type Query = ImageSource | Float32Array | readonly number[];
@@ -196,7 +197,7 @@ export interface Calibration {
    * the target (`extrapolated`), a rule for indexes of very few labels (`fallback`), or the caller (`given`).
    */
   readonly basis: 'index' | 'extrapolated' | 'fallback' | 'given';
-  /** The expected fraction of strangers that get a label (FPIR). It is null if the index has too few labels to tell. */
+  /** The expected fraction of strangers that get a label (FPIR). It is null if the index has too few labels to tell, or is not calibrated yet. */
   readonly falseIdentificationRate: number | null;
   /** The expected fraction of photos of enrolled labels that get none or a wrong one (FNIR). It is null if no label has two photos. */
   readonly missRate: number | null;
@@ -222,7 +223,7 @@ export interface Identification extends Calibration {
    * list is empty if the photo shows no face.
    */
   readonly faces?: readonly IdentifiedFace[];
-  /** The answer for each of the given `boxes`. The other fields are those of the first. */
+  /** The answer for each of the given `boxes`. The other fields are those of the first. A box outside the image has no label and no neighbours. */
   readonly boxes?: readonly IdentifiedBox[];
 }
 

@@ -1,5 +1,6 @@
 // What the commands and the server's page do to an index, beyond the methods that it promises to programs.
 import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
+import type { Calibrator } from './calibrator.ts';
 import type { EnrolmentWarning, ImageIndex, IndexModel, Suspect } from './contract.ts';
 import { dismiss } from './dismissals.ts';
 import type { Enrol } from './enrol.ts';
@@ -26,6 +27,7 @@ interface Curator {
   checkSpelling(label: string): Promise<EnrolmentWarning[]>;
   photoKeys(): Promise<PhotoKeys>;
   readonly alone: LonePictures;
+  readonly thresholds: Pick<Calibrator, 'settle'>;
 }
 
 export const curators: WeakMap<ImageIndex, Curator> = new WeakMap();
@@ -34,8 +36,9 @@ export function curatorOf(index: ImageIndex): Curator {
   return curators.get(index) as Curator;
 }
 
-export function curator(store: Store, model: IndexModel, enrol: Enrol): Curator {
+export function curator(store: Store, model: IndexModel, enrol: Enrol, thresholds: Calibrator): Curator {
   return {
+    thresholds,
     async relabel(how, which, label) {
       const [selection, to] = [checkedSelection(which), checkedLabel(label)];
       const count = await store.relabel(selection, to, how === 'rename' && selection.label === to ? 'merge' : how);

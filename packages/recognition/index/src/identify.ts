@@ -13,8 +13,8 @@ import type {
   Query,
 } from './contract.ts';
 import { IndexInputError } from './errors.ts';
-import { checkedBox, checkedInteger, checkedKeys, imageBytes, isVector, pathOf, unitVector } from './inputs.ts';
-import { boxText, cropsOf, embed, faceFault, isFaceModel, seekFacesIn } from './regions.ts';
+import { checkedBoxes, checkedInteger, checkedKeys, imageBytes, isVector, pathOf, unitVector } from './inputs.ts';
+import { boxText, embed, embedBoxes, faceFault, isFaceModel } from './regions.ts';
 import { type LabelScore, MIN_DISTANCE, NEIGHBOURS as SCORED_NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import type { Store } from './store.ts';
 
@@ -28,6 +28,7 @@ interface Gallery {
 type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
 
 const DEFAULT_NEIGHBOURS = 10;
+const noAnswer = (): Answer => ({ label: null, similarity: null, neighbours: [] });
 
 export async function identify(gallery: Gallery, query: Query, options: IdentifyOptions = {}): Promise<Identification> {
   const { model, thresholds } = gallery;
@@ -99,7 +100,7 @@ export async function identifyFaces(
   });
   const warnings = [...calibration.warnings, ...faceDoubts.map(({ message }) => message)];
   const doubts = [...calibration.doubts, ...faceDoubts];
-  const { label = null, similarity = null, neighbours = [] } = faces[0] ?? {};
+  const { label, similarity, neighbours } = faces[0] ?? noAnswer();
   return { label, similarity, neighbours, ...calibration, faces, warnings, doubts };
 }
 
@@ -111,32 +112,28 @@ export async function identifyBoxes(
   options: IdentifyOptions,
 ): Promise<Identification> {
   const { model } = gallery;
-  if (isVector(query) || !Array.isArray(given) || given.length === 0) {
-    throw new IndexInputError('Expected an image with a list of boxes, as in: { boxes: [[40, 10, 140, 130]] }');
-  }
-  const [boxes, bytes] = [given.map(checkedBox), await imageBytes(query)];
-  let answers: Identification[];
-  if (isFaceModel(model)) {
-    const found = await model.embedFaces(bytes);
-    const answerForBox = async (box: number[]): Promise<Identification> => {
-      const faces = (await seekFacesIn(model, bytes, found, box)).slice(0, 1);
-      const answer = await identifyFaces(gallery, faces, options);
-      const missing = faces.length > 0 ? [] : [`No face was found in the box ${boxText(box)}.`];
-      return { ...answer, warnings: [...answer.warnings, ...missing] };
-    };
-    answers = await Promise.all(boxes.map(answerForBox));
-  } else {
-    const regions = boxes.map((box) => ({ box }));
-    const crops = await cropsOf(bytes, regions, model);
-    answers = await Promise.all(crops.map((crop) => identify(gallery, crop, options)));
-  }
+  if (isVector(query)) throw new IndexInputError('Boxes are parts of an image. Give the image, not its vector.');
+  const boxes = checkedBoxes(given);
+  const embedded = await embedBoxes(model, query, boxes);
+  const blank = { ...noAnswer(), ...(await gallery.thresholds.current(options)) };
+  const answers = await Promise.all(
+    embedded.map(async (found, at): Promise<Identification> => {
+      if (found?.face !== undefined) return await identifyFaces(gallery, [found.face], options);
+      if (found !== null) return { ...blank, ...(await answerFor(gallery, found.embedding, blank, options.k)) };
+      const box = `the box ${boxText(boxes[at] as number[])}`;
+      const warning = isFaceModel(model) ? `No face was found in ${box}.` : `The image has no pixel in ${box}.`;
+      return { ...blank, warnings: [...blank.warnings, warning] };
+    }),
+  );
+  const [first = blank] = answers;
+  const all = [first, ...answers];
   return {
-    ...(answers[0] as Identification),
+    ...first,
     ...(isFaceModel(model) && { faces: answers.flatMap(({ faces = [] }) => faces) }),
     boxes: answers.map(({ label, similarity, neighbours }, at): IdentifiedBox => {
       return { box: boxes[at] as number[], label, similarity, neighbours };
     }),
-    warnings: [...new Set(answers.flatMap(({ warnings }) => warnings))],
-    doubts: [...new Map(answers.flatMap(({ doubts }) => doubts).map((doubt) => [doubt.message, doubt])).values()],
+    warnings: [...new Set(all.flatMap(({ warnings }) => warnings))],
+    doubts: [...new Map(all.flatMap(({ doubts }) => doubts).map((doubt) => [doubt.message, doubt])).values()],
   };
 }

@@ -2,11 +2,13 @@
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { types } from 'node:util';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
+import type { RawImage } from '@circlet/data/define';
 import { type ImageReads, probeImage, retryRead, throwIfStorageFault } from '@circlet/data/internal';
-import type { ImageSource, ItemChange, Query } from './contract.ts';
+import type { ImageSource, ItemChange, NewItem, Query } from './contract.ts';
 import { type IndexError, IndexInputError, IndexModelError } from './errors.ts';
 import type { StoredModel } from './store.ts';
 
@@ -55,6 +57,42 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
   return unit;
 }
 
+/**
+ * Copies bytes, pixels and vectors, because a caller may fill its buffer again as soon as the call has returned. Raw
+ * pixels become a PPM or PGM file, which is only a header more. Anything else is returned as it is. @throws IndexError
+ */
+export function snapshotOf<Input extends Query | undefined>(input: Input): Input;
+export function snapshotOf(input: unknown): unknown {
+  if (types.isUint8Array(input)) return Buffer.from(input);
+  if (types.isAnyArrayBuffer(input)) return Buffer.from(new Uint8Array(input));
+  if (isRecord(input) && 'data' in input) return netpbmFile(input as unknown as RawImage);
+  if (!isVector(input as Query)) return input;
+  const [copy, maker] = [(input as Float32Array).slice(), modelOfEmbedding.get(input as Float32Array)];
+  return maker === undefined ? copy : markEmbedding(copy, maker);
+}
+
+/** Takes the {@link snapshotOf} all that items hold. What is no list of items is left to the enroller's check. */
+export function snapshotsOf(items: readonly NewItem[]): readonly NewItem[] {
+  if (!Array.isArray(items as unknown)) return items;
+  return items.map((item) => {
+    if (!isRecord(item)) return item;
+    const { image, vector, box } = item;
+    return { ...item, image: snapshotOf(image), vector: snapshotOf(vector), box: snapshotOf(box) };
+  });
+}
+
+function netpbmFile({ data, width, height, channels }: RawImage): Buffer {
+  const isBytes = types.isUint8Array(data) || types.isUint8ClampedArray(data);
+  const isShape = [width, height].every((side) => Number.isInteger(side) && side > 0) && [1, 3].includes(channels);
+  if (!isBytes || !isShape || data.length !== width * height * channels) {
+    throw new IndexInputError(
+      `Expected raw pixels as { data, width, height, channels }, with 1 or 3 channels and a byte for each value, got ${isBytes ? data.length : 'no'} bytes for ${readable(`${width} × ${height} × ${channels}`, 60)}. Leave out any alpha channel and padding.`,
+    );
+  }
+  const header = Buffer.from(`${channels === 3 ? 'P6' : 'P5'} ${width} ${height} 255\n`);
+  return Buffer.concat([header, new Uint8Array(data.buffer, data.byteOffset, data.length)]);
+}
+
 export function pathOf(image: ImageSource): string | null {
   if (isInstance(image, URL) && image.protocol === 'file:') return fileURLToPath(image);
   return typeof image === 'string' ? image : null;
@@ -66,10 +104,9 @@ export function pathOf(image: ImageSource): string | null {
  */
 export async function imageBytes(image: ImageSource, reads?: ImageReads): Promise<Buffer> {
   if (isInstance(image, Uint8Array)) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
-  if (isInstance(image, ArrayBuffer)) return Buffer.from(image);
   if (isInstance(image, Blob)) return Buffer.from(await image.arrayBuffer());
   const path = pathOf(image);
-  if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
+  if (path === null) throw invalid('an image as a path, bytes or raw pixels, or a vector', image);
   const read = async (): Promise<Buffer> => {
     const stats = await stat(path);
     if (!stats.isFile()) throw new Error('it is not a file');
@@ -151,12 +188,18 @@ export function checkedChange(change: ItemChange): ItemChange {
   };
 }
 
-/** @throws IndexError */
-export function checkedBox(value: unknown): number[] {
-  const box = Array.isArray(value) || isInstance(value, Float32Array) ? [...(value as Iterable<number>)] : [];
+/** Returns a copy of a box, whose sides must be longer than `minSide`. @throws IndexError */
+export function checkedBox(value: unknown, minSide = 1): number[] {
+  const box = Array.isArray(value) || types.isTypedArray(value) ? [...(value as Iterable<number>)] : [];
   const [left = 0, top = 0, right = 0, bottom = 0] = box;
-  if (box.length === 4 && box.every(Number.isFinite) && right - left > 1 && bottom - top > 1) return box;
+  if (box.length === 4 && box.every(Number.isFinite) && Math.min(right - left, bottom - top) > minSide) return box;
   throw invalid('a box as left, top, right and bottom in pixels, such as [40, 10, 140, 130]', box.join() || value);
+}
+
+/** Accepts empty boxes too, which a detector makes when it clips one to the frame. @throws IndexError */
+export function checkedBoxes(value: unknown): number[][] {
+  if (Array.isArray(value)) return value.map((box) => checkedBox(box, -Number.EPSILON));
+  throw invalid('a list of boxes, such as [[40, 10, 140, 130]]', value);
 }
 
 /** @throws IndexError */

@@ -25,6 +25,8 @@ import {
   checkedLabel,
   checkedThreshold,
   isVector,
+  snapshotOf,
+  snapshotsOf,
 } from './inputs.ts';
 import { runJob } from './maintenance.ts';
 import { openStore } from './open-store.ts';
@@ -36,9 +38,9 @@ import { assertSameModel, type RowChange, type Store } from './store.ts';
 
 /** The options of {@link openIndex}. */
 export interface OpenIndexOptions {
-  /** The model that embeds the images. Without one you can list and remove items, and use vectors. */
+  /** The model that embeds the images. Without one you can list and remove the items of an existing index, and use vectors. */
   readonly model?: IndexModel | undefined;
-  /** Whether a missing index is created. The default is true. */
+  /** Whether a missing index is created, which needs `model`. The default is true. */
   readonly create?: boolean | undefined;
   /** Whether an index of another model is embedded again with this one, rather than refused. */
   readonly reembed?: boolean | undefined;
@@ -131,12 +133,12 @@ function indexOn(
     threshold: async () => (await thresholds.current({})).threshold,
   });
   async function addAll(items: readonly NewItem[]): Promise<number[]> {
-    const enrolled = await enrol(items, { skipsKnown: false });
+    const enrolled = await enrol(snapshotsOf(items), { skipsKnown: false });
     for (const { id, warnings } of enrolled) warnings.forEach((warning) => onWarning({ ...warning, id }));
     return enrolled.map(({ id }) => id);
   }
 
-  const edits = curator(store, model, enrol);
+  const edits = curator(store, model, enrol, thresholds);
   const index: ImageIndex = {
     location: store.location,
     model: { sha256: model.sha256, dimension: model.dimension, source: model.source },
@@ -146,10 +148,14 @@ function indexOn(
       const [id] = await addAll([{ ...options, ...(isVector(item) ? { vector: item } : { image: item }) }]);
       return id as number;
     }),
-    enrol: tracked((items) => enrol(items, { skipsKnown: true })),
+    enrol: tracked((items) => enrol(snapshotsOf(items), { skipsKnown: true })),
     group: tracked((paths, options) => {
       if (model.embed === refuseImages) refuseImages(); // The index was opened without a model.
-      const labelOf = async (vector: Float32Array): Promise<string | null> => (await identify(gallery, vector)).label;
+      const labelOf = async (vector: Float32Array): Promise<string | null> => {
+        // These labels are stored, so an estimated threshold does not do.
+        await thresholds.settle();
+        return (await identify(gallery, vector)).label;
+      };
       return groupPhotos(paths, model, options, { store, identify: labelOf });
     }),
     rename: tracked((from, to) => edits.relabel('rename', { label: from }, to)),
@@ -182,10 +188,11 @@ function indexOn(
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);
-      const matches = await nearest(gallery, await vectorOf(gallery, query), k);
+      const matches = await nearest(gallery, await vectorOf(gallery, snapshotOf(query)), k);
       return matches.filter(({ similarity }) => similarity >= threshold);
     }),
-    identify: tracked((query, given: IdentifyImageOptions = {}) => {
+    identify: tracked((source, given: IdentifyImageOptions = {}) => {
+      const query = snapshotOf(source);
       const { boxes, ...options } = checkedKeys(given, 'k', 'threshold', 'falseIdentificationRate', 'boxes');
       return boxes === undefined ? identify(gallery, query, options) : identifyBoxes(gallery, query, boxes, options);
     }),

@@ -3,10 +3,10 @@ import { messageOf } from '@circlet/common';
 import { CROPPED_FACE, croppedFiles, imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
-import { pixelDigest } from '@circlet/data/internal';
-import type { EmbeddedFace, EnrolmentWarning, FaceSearch, IndexItem, IndexModel } from './contract.ts';
+import { maybeCroppedFiles, pixelDigest } from '@circlet/data/internal';
+import type { EmbeddedFace, EnrolmentWarning, FaceSearch, ImageSource, IndexItem, IndexModel } from './contract.ts';
 import { IndexInputError } from './errors.ts';
-import { maybeImageBytes, unitVector } from './inputs.ts';
+import { imageBytes, maybeImageBytes, unitVector } from './inputs.ts';
 import type { Picture, Store } from './store.ts';
 import { readsOfStore } from './store-reads.ts';
 
@@ -32,13 +32,42 @@ export async function embed(model: IndexModel, image: Uint8Array | string): Prom
 
 let lastCrop: Promise<unknown> = Promise.resolve();
 
-/** Returns each region as an image file. Images take turns, because each is held at full size. @throws IndexError */
-export function cropsOf(bytes: Uint8Array, regions: readonly Region[], { valueRange }: Range): Promise<Buffer[]> {
-  const crops = lastCrop.then(() => croppedFiles(bytes, regions, { valueRange }));
+/** Images take turns to be cropped, because each is held at full size. @throws IndexError */
+function inTurn<Crops>(crop: () => Promise<Crops>): Promise<Crops> {
+  const crops = lastCrop.then(crop);
   lastCrop = crops.catch(() => undefined);
   return crops.catch((cause: unknown) => {
     throw new IndexInputError(`Cannot crop the image: ${messageOf(cause)}.`, { cause });
   });
+}
+
+/** Returns each region as an image file. @throws IndexError */
+export function cropsOf(bytes: Uint8Array, regions: readonly Region[], { valueRange }: Range): Promise<Buffer[]> {
+  return inTurn(() => croppedFiles(bytes, regions, { valueRange }));
+}
+
+/** What a box of an image shows. `face` is the one that a face model has found there. */
+interface EmbeddedBox {
+  readonly embedding: Float32Array;
+  readonly face?: EmbeddedFace;
+}
+
+/** Embeds the crop, or the face, in each box. A box outside the image or without a face gets null. */
+export async function embedBoxes(
+  model: IndexModel,
+  image: ImageSource,
+  boxes: readonly Box[],
+): Promise<(EmbeddedBox | null)[]> {
+  if (boxes.length === 0) return [];
+  const bytes = await imageBytes(image);
+  if (isFaceModel(model)) {
+    const found = await model.embedFaces(bytes);
+    const faces = await Promise.all(boxes.map((box) => seekFacesIn(model, bytes, found, box)));
+    return faces.map(([face]) => (face === undefined ? null : { embedding: face.embedding, face }));
+  }
+  const crops = await inTurn(() => maybeCroppedFiles(bytes, boxes, { valueRange: model.valueRange }));
+  const embeddings = (await model.embed(crops.filter((crop) => crop !== null))).values();
+  return crops.map((crop) => crop && { embedding: embeddings.next().value as Float32Array });
 }
 
 /** Returns the faces that lie mostly in a box, or around it, with the best fit first. */
@@ -63,11 +92,12 @@ export async function seekFacesIn(
   const [left = 0, top = 0, right = 0, bottom = 0] = box;
   const edges = [left - margin, top - margin, right + margin, bottom + margin];
   const paddedBox = edges.map((edge) => Math.max(0, Math.round(edge)));
-  const [closeUp] = await cropsOf(bytes, [{ box: paddedBox }], model);
+  const [closeUp] = await inTurn(() => maybeCroppedFiles(bytes, [paddedBox], { valueRange: model.valueRange }));
+  if (closeUp == null) return [];
   // Each x (even index) is shifted by the close-up's left edge, and each y by its top edge.
   const toPhotoCoordinates = (points: Box): number[] =>
     points.map((value, at) => value + (paddedBox[at % 2] as number));
-  const faces = await model.embedFaces(closeUp as Buffer);
+  const faces = await model.embedFaces(closeUp);
   return facesIn(
     faces.map((face) => ({
       ...face,

@@ -1,5 +1,6 @@
 import { commandLine, readable, UsageError } from '@circlet/common';
 import type { Identification, IdentifyOptions } from '@circlet/index';
+import { curatorOf } from '@circlet/index/internal';
 import { MODEL } from '@circlet/worker/tasks';
 import type { Command } from '../command.ts';
 import {
@@ -51,6 +52,7 @@ export const command: Command<
         context,
         async (index, { name, bytes, vector, faces }) => {
           const options = { k, threshold, falseIdentificationRate };
+          await curatorOf(index).thresholds.settle();
           let answer: Identification;
           if (boxes.length > 0) answer = await index.identify(bytes, { ...options, boxes });
           else if (faces === undefined) answer = await index.identify(vector, options);
@@ -71,9 +73,8 @@ export const command: Command<
 function answerTexts(answer: Identification): string[] {
   type Part = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
   function reasonFor({ similarity, neighbours: [nearest] }: Part): string {
-    // An answer has both `boxes` and `faces` when a face model was given --box, and such a box may hold no face.
-    if (nearest === undefined)
-      return answer.boxes && answer.faces ? 'no face, or an empty index' : 'the index is empty';
+    if (nearest === undefined && answer.boxes === undefined) return 'the index is empty';
+    if (nearest === undefined) return `${answer.faces ? 'no face' : 'outside the image'}, or an empty index`;
     if (similarity === null) return 'only faces that are too small are near it';
     return `similarity ${similarity.toFixed(4)}, nearest to item ${nearest.id}`;
   }

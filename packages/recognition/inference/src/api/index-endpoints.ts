@@ -149,7 +149,7 @@ export function indexEndpoints(
           .lt(1)
           .optional()
           .describe('The fraction of strangers that may get a label.'),
-        boxes: z.array(box).min(1).max(MAX_REQUEST_IMAGES).optional().describe('The parts of the image to identify.'),
+        boxes: z.array(box).max(MAX_REQUEST_IMAGES).optional().describe('The parts of the image to identify.'),
       }),
       response: z.object({ results: z.array(isFaceModel ? FaceIdentification : Identification) }),
       async answer(request, signal) {
@@ -170,7 +170,7 @@ export function indexEndpoints(
         const results = (await Promise.all(found)).map((answer) => FaceIdentification.parse(answer));
         for (const answer of results) {
           const parts = answer.boxes ?? answer.faces ?? [answer];
-          if (parts.length === 0) metrics.identifications.inc({ result: 'no_face' });
+          if (parts.length === 0 && boxes === undefined) metrics.identifications.inc({ result: 'no_face' });
           for (const part of parts) metrics.identifications.inc({ result: part.label === null ? 'unknown' : 'named' });
           const usesIndexThreshold = options.threshold === undefined && options.falseIdentificationRate === undefined;
           if (usesIndexThreshold) metrics.indexThreshold.set(answer.threshold);

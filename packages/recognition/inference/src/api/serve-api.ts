@@ -6,6 +6,7 @@ import { HAS_PROC } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
 import { recognitionPage } from '@circlet/api-page';
+import { curatorOf } from '@circlet/index/internal';
 import { allowedOrigins, isLoopback, pageAccess, readOnlyToken } from '@circlet/security';
 import { pageToken } from '@circlet/security/internal';
 import { collectDefaultMetrics } from 'prom-client';
@@ -85,7 +86,8 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   if ((threshold ?? model.info.publishedThreshold) === undefined && !isEditable(index)) print(model.thresholdHint);
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
-  // The first identification loads the index's vectors and calibrates it, which no request should wait for either.
+  // The index is calibrated, and the first identification loads its vectors, which no request should wait for either.
+  if (isEditable(index)) await curatorOf(index).thresholds.settle();
   const warmUpAnswer = isEditable(index)
     ? await index.identify(new Float32Array(dimension).fill(1), { k: 1 })
     : undefined;
