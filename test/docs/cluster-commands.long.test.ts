@@ -74,12 +74,18 @@ beforeAll(async () => {
   vi.stubEnv('CUDA_VISIBLE_DEVICES', '');
 });
 
+beforeAll(() => {
+  const pairs = [1, 2].map(
+    (image) => `class-00/0.pgm class-00/${image}.pgm 1\nclass-00/0.pgm class-01/${image}.pgm 0\n`,
+  );
+  writeFileSync(at('pairs.txt'), pairs.join(''));
+});
 afterAll(() => place[Symbol.dispose]());
 
 /** Every path and bucket is replaced by a local one, and `--check` contacts no host. */
 const LOCAL_PATHS: Readonly<Record<string, string>> = {
   '--data': at('images'),
-  '--validate-on': at('file'),
+  '--validate-on': `${at('images')},pairs=${at('pairs.txt')}`,
   '--metrics-token-file': at('file'),
   '--run-dir': at('runs/job'),
   '--runs': at('runs'),

@@ -108,3 +108,10 @@ it('reports the accuracy of the chosen model, whose weights no step has had', as
     scores: { faces: expect.closeTo(accuracy, 6) as number },
   });
 });
+
+it('refuses in a check the verification set that a run would refuse', async () => {
+  using place = temporaryPlace();
+  const flags = [`--recipe=${place.recipe({ steps: 1 })}`, '--check', `--validate-on=${place.data}`];
+  await using program = launch(place, flags);
+  expect([(await program.ended).code, program.output]).toEqual([2, naming('no pairs')]);
+});

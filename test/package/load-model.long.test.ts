@@ -83,8 +83,14 @@ it('embeds the boxes of raw frames from a buffer that is filled again, and refus
   const expected = (await model.embed([A, B])).map((row) => [...row].map((value): unknown => expect.closeTo(value, 4)));
   const [a, b] = [A, B].map((path) => readFileSync(path).subarray(-16 * 16)) as [Buffer, Buffer];
   const frame = { data: Buffer.alloc(16 * 32), width: 16, height: 32, channels: 1 } as const;
-  const boxes = [[0, 16, 16, 32], [99, 0, 120, 16]];
-  const calls = [[b, a], [a, b]].map((halves) => {
+  const boxes = [
+    [0, 16, 16, 32],
+    [99, 0, 120, 16],
+  ];
+  const calls = [
+    [b, a],
+    [a, b],
+  ].map((halves) => {
     frame.data.set(Buffer.concat(halves));
     return model.embed(frame, { boxes });
   });

@@ -20,7 +20,7 @@ DRAWN = (
 ONLY_VALUES = {
     "tf32": False, "deterministic": False, "collective.wire": "fp32",
     "model.depth": 50, "model.width": 1, "model.dropout": 0, "model.firstStageStride": 2, "model.lastStride": 1,
-    "model.stemPool": "padded", "model.diversityWeight": 0, "data.kind": "auto", "data.readerVersion": 5,
+    "model.stemPool": "padded", "model.diversityWeight": 0, "data.kind": "auto", "data.readerVersion": 6,
     "data.layout": "auto", "data.classLevel": "auto", "data.unknownLabels": "auto", "data.outsideLinks": False,
     "data.unseenBy": "class", "data.quarterTurns": False, "data.resize.valueRange": "auto",
     "data.augmentation.rotation": 0, "data.augmentation.scale": 0, "data.augmentation.grey": 0,

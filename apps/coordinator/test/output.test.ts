@@ -466,11 +466,13 @@ describe('buildReport', () => {
 
   it('shows margins, the copies that were left out, and a speed below one image a second', () => {
     const scores = [{ name: 'recallAt1', value: 0.3123, margin: 0.052 }];
-    const unseen = { ...evaluationOf('unseen', 0), scores, conventions: ['copies: Copies were left out'] };
+    const conventions = ['copies: Copies were left out', 'leftOut: 3 of the 9 queries'];
+    const unseen = { ...evaluationOf('unseen', 0), scores, conventions };
     const report = buildReport({ ...facts, unseen, wholeRun: { trainSeconds: 1000, images: 321 } });
     expect(report.margins?.scores).toEqual({ recallAt1: 0.052 });
     const text = formatReport(report, 'runs/1', styleFor({}, {}));
-    for (const part of ['0.31 ± 0.05', 'Copies were left out.', ' 0.32 images/s']) expect(text).toContain(part);
+    for (const part of ['0.31 ± 0.05', 'Copies were left out.', '3 of the 9 queries.', ' 0.32 images/s'])
+      expect(text).toContain(part);
   });
 
   it("shows the metrics beside raw pixels, and the model's path", () => {

@@ -110,6 +110,32 @@ describe('scoreUnseen', () => {
     expect(await recallOf(partOf)).toBe(1);
   });
 
+  it("ignores a query's own copy in the gallery, and refuses a score that misses most queries", async () => {
+    tensorflowEngine(testRuntime());
+    const embedded = { embeddings_ND, items_N: Int32Array.from(persons.keys()) };
+    const items = persons.map((classIndex, index) => ({ id: `${index}`, classIndex, ...partOf(index) }));
+    const dataset = { name: 'cars', items, copyOf: new Map([[1, 0]]) } as unknown as ImageDataset;
+    expect(await scoreUnseen(dataset, embedded, 2)).toMatchObject({ recallAt1: 0, numGallery: 3 });
+    const withStrangers = (count: number) =>
+      ({
+        name: 'cars',
+        items: items.map((item, at) => (at > 3 - count ? { classIndex: at, part: 'query' } : item)),
+      }) as unknown as ImageDataset;
+    expect((await scoreUnseen(withStrangers(1), embedded, 2)).conventions['leftOut']).toContain('1 of the 2');
+    await expect(scoreUnseen(withStrangers(2), embedded, 2)).rejects.toThrow('2 of the 3 queries');
+    const pairs = [0, 0, 1, 1, 2, 2].map((classIndex, at) => ({ classIndex, part: at % 2 ? 'gallery' : 'query' }));
+    const copied = {
+      name: 'cars',
+      items: pairs,
+      copyOf: new Map([
+        [1, 0],
+        [3, 2],
+      ]),
+    } as unknown as ImageDataset;
+    const ones = { embeddings_ND: new Float32Array(12).fill(1), items_N: Int32Array.from(pairs.keys()) };
+    await expect(scoreUnseen(copied, ones, 2)).rejects.toThrow('own copies');
+  });
+
   it('searches all other images when there is no gallery', async () => {
     // 0 and 1 find each other; 2 is alone of its class; 3 finds it first.
     expect(await recallOf(() => ({}))).toBeCloseTo(2 / 3, 12);

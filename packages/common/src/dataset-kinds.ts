@@ -12,6 +12,7 @@ export const DATASET_KINDS = [
   'lst',
   'verification-bin',
   'market1501',
+  'market1501-500k',
   'msmt17',
   'cuhk03',
   'cub',

@@ -7,6 +7,7 @@ export { escapedLabel, ESCAPES_COLUMN } from './formats/table/label-cells.ts';
 export { throwIfStorageFault } from './core/disk-faults.ts';
 export { type ImageReads, PATIENCE, readsOf, readsOfFiles, skipOf } from './core/read-or-skip.ts';
 export { cacheBytes, DEFAULT_CACHE_BYTES, openHostCache } from './image/image-cache.ts';
+export { ignoresOwnCamera, queryCoverage } from './core/match-protocol.ts';
 export { probeImage } from './image/read-stored.ts';
 export { maybeContentDigest } from './image/digest.ts';
 export { currentDiskFault, dataExists, retryRead, retryReadSync, watchDisk } from './core/retry-read.ts';

@@ -130,9 +130,14 @@ describe('distinctImages', () => {
     expect(distinct.note).toContain('copies of images are scored');
   });
 
-  it('keeps a query, and leaves out its copy in the gallery', async () => {
-    const { leftOut } = await distinctOf({ 'train/a/1': 1, 'gallery/b/1': 2, 'gallery/b/2': 3, 'query/b/1': 2 });
-    expect(leftOut).toEqual(['gallery/b/1.ppm']);
+  it('scores given queries and their gallery whole, and says which images are copies', async () => {
+    const given = { 'train/a/1': 1, 'gallery/b/1': 2, 'gallery/b/2': 3, 'gallery/c/1': 1, 'query/b/1': 2 };
+    expect(await distinctOf(given)).toMatchObject({
+      leftOut: [],
+      copyOf: new Map([[2, 0]]),
+      copies: { withinClass: 1, ofTrainingImages: 1, leftOut: 0 },
+      hasTrainedImages: true,
+    });
   });
 
   it('calls the scores inflated if only copies of training images are there to score', async () => {

@@ -51,8 +51,8 @@ const data = z.strictObject({
     .default('auto')
     .describe('Format of the dataset. auto detects it from the file extension or the contents of the folder.'),
   readerVersion: z
-    .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4), z.literal(5)])
-    .default(5)
+    .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4), z.literal(5), z.literal(6)])
+    .default(6)
     .describe(
       'Version of the rules by which files become images, classes and splits (docs/train/data.md). A resumed run keeps its version.',
     ),
@@ -251,7 +251,7 @@ const data = z.strictObject({
           .boolean()
           .optional()
           .describe(
-            'Visits each image once an epoch, as reid-strong-baseline does, so large classes come up more often. Default: every class comes up equally often.',
+            'Draws each class in proportion to its size, as reid-strong-baseline does. An epoch leaves out the images that fill no group of K, and a class appears at most once in a step. Default: every class comes up equally often.',
           ),
       }),
     ])

@@ -109,7 +109,7 @@ export interface ModelRecipe {
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   readonly lastStride: 1 | 2;
   /** A ResNet's first max pooling uses padding, as in torchvision, or `ceil_mode`, as in fast-reid. */
-  readonly stemPool: 'padded' | 'ceil';
+  readonly stemPool: 'padded' | 'ceil' | 'no-relu';
   readonly pooling: 'average' | 'maximum' | 'gem' | 'gem-learned' | null;
   /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
@@ -130,8 +130,8 @@ export const RESIZE_KERNELS = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'p
 export type ResizeKernel = (typeof RESIZE_KERNELS)[number];
 
 /**
- * A P × K batch has K images of each of P classes. `cameras` mixes the cameras of a class, and `everyImage` visits each
- * image once an epoch.
+ * A P × K batch has K images of each of P classes. `cameras` mixes the cameras of a class, and `everyImage` draws
+ * the classes in proportion to their size.
  */
 export type SamplerRecipe =
   | 'shuffled'
@@ -155,7 +155,7 @@ export interface DataRecipe {
   readonly options?: OptionValues | undefined;
   readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
   /** The version of the rules by which files become images, classes and splits. */
-  readonly readerVersion: 1 | 2 | 3 | 4 | 5;
+  readonly readerVersion: 1 | 2 | 3 | 4 | 5 | 6;
   /** Labels come from class folders, from split folders such as train and val, or from file names. */
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   /** Which of several levels of folders is the class. */

@@ -6,7 +6,7 @@ describe('data.readerVersion', () => {
 
   it("is the newest in a user's recipe and stays so once the recipe is stored", () => {
     const recipe = parseRecipe(withoutVersion);
-    expect(recipe.data.readerVersion).toBe(5);
+    expect(recipe.data.readerVersion).toBe(6);
     expect(parseStoredRecipe(formatRecipe(recipe))).toEqual(recipe);
   });
 

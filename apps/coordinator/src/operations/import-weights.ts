@@ -16,6 +16,7 @@ import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type Writt
 import { networkSettings } from '@circlet/recipe/internal';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
 import { installForDevice } from '@circlet/tensorflow/install';
+import type { CodeBase } from '@circlet/weights';
 import { runInWorker } from '../cluster/processes/worker-program.ts';
 import {
   overriddenRecipe,
@@ -28,6 +29,7 @@ import {
   writtenRecipeOf,
 } from '../cluster/settings/effective-recipe.ts';
 import { storedModel } from '../cluster/settings/stored-model.ts';
+import { userValuesOf } from '../cluster/settings/ignored-settings.ts';
 import { overridesOf, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { FACES, importedThreshold } from '../cluster/settings/model-metadata.ts';
@@ -67,25 +69,47 @@ export async function convertWeights(
   // A face model also needs a detector, which may be stored with the weights or the recipe. SFace implies --faces.
   const detectorPaths = [flags.weights, flags.recipe];
   const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;
-  const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), faceFlags, detectorPaths, log);
+  const { recipe: written, detector } = await withDetector(
+    await recipeOfWeights(flags, log),
+    faceFlags,
+    detectorPaths,
+    log,
+  );
 
   // For a Hub model or a folder, `initialWeights` is more exact than the flag: it names the commit or the ONNX file.
-  const source = (isDescribed(flags.weights) && recipe.model.initialWeights) || resolve(flags.weights);
+  const source = (isDescribed(flags.weights) && written.model.initialWeights) || resolve(flags.weights);
   // The weight readers are imported here, so that other commands start without them.
-  const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
+  const weights = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
-  const namingScheme = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
+  const namingScheme = oneOf('--names', flags.names, ['auto', ...weights.WEIGHT_NAMES]);
+  const file = await weights.readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, {
+    classWeights: false,
+  });
+  const isBare = !isDescribed(flags.weights) && file.metadata['format'] !== 'circlet';
+  const codeBase = isBare ? weights.codeBaseOf(file, written.model.backbone) : null;
+  const taken = codeBase === null ? [] : settingsToTake(codeBase, flags);
+  const recipe = taken.length === 0 ? written : overriddenRecipe(written, { set: taken }, written.precision);
   const network = buildNetwork(recipe.model, recipe.seed);
-  const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, { classWeights: false });
   if (FACES in file.metadata && recipe.data.faces === undefined) {
     throw new UsageError(
       `${flags.weights} expects aligned faces. Import it with --faces to take raw photos, or with --set=data.faces=false if you align them yourself.`,
     );
   }
-  const matched = await matchWeights(file, network, namingScheme, recipe.seed);
+  const matched = await weights.matchWeights(file, network, namingScheme, recipe.seed);
   const ageNote = weightsNote(locateModel(source));
   if (ageNote !== null) log('note', ageNote);
   assertStatedNetwork(file.metadata, recipe.model, flags);
+  const [invented, dropped] = [weights.inventedTensors(matched), isBare ? weights.droppedTensors(file, matched) : []];
+  if (dropped.length > 0) {
+    throw new UsageError(
+      `--weights: the recipe's network has no place for ${weights.listOf(dropped)}, so it may give other embeddings than the file's. Export the whole network as ONNX, or save the state_dict of only the modules that make the embedding.`,
+    );
+  }
+  if (invented.length > 0) {
+    throw new UsageError(
+      `--weights: the file lacks ${weights.listOf(invented)}, so the embeddings would not be its own. ${withoutNewLayers(recipe.model, invented)}, or train the new layers with: ${commandLine('launch')} --pretrained=${flags.weights}`,
+    );
+  }
 
   await mkdir(out, { recursive: true }).catch((cause: Error) => {
     throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
@@ -97,19 +121,27 @@ export async function convertWeights(
   if (file.format === 'ONNX' && (await isPlainSface(file.path, flags)))
     metadata[PUBLISHED_THRESHOLD_KEY] = String(SFACE_THRESHOLD);
   if (detector !== null) await writeFile(join(out, DETECTOR_FILE), detector.bytes);
-  await writeWeights(model, network, matched.tensors, 'circlet', metadata);
+  await weights.writeWeights(model, network, matched.tensors, 'circlet', metadata);
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
 
   const settingsNote = flags.recipe === undefined ? '' : describeUnconfirmed(recipe.model);
-  const newLayerNote = newLayerWarning(recipe.model, matched.initial);
+  const takenNote = taken.length === 0 ? '' : `These settings follow ${codeBase?.name}: ${taken.join(' ')}\n`;
   // Weights that Circlet has trained need no test, because their run has validated them.
   const collapseWarning = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
   if (collapseWarning !== null) log('warn', collapseWarning);
   return {
     model,
-    description: `${describeMatch(file, matched)}\n${settingsNote}${newLayerNote}${thresholdNote}`,
+    description: `${weights.describeMatch(file, matched)}\n${takenNote}${settingsNote}${thresholdNote}`,
     doubt: collapseWarning,
   };
+}
+
+/** Returns a code base's settings as `key=value`. A flag overrules them, and the user's own recipe the usual ones. */
+function settingsToTake({ fixed, usual }: CodeBase, flags: ImportFlags): string[] {
+  const ownRecipe = flags.recipe === undefined || isBuiltInRecipe(flags.recipe) ? null : recipeText(flags.recipe);
+  return Object.entries({ ...usual, ...fixed })
+    .filter(([key]) => !(key in userValuesOf(flags, key in fixed ? null : ownRecipe)))
+    .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
 }
 
 /** An export states its network, from which only a flag may depart. @throws UsageError */
@@ -287,20 +319,26 @@ async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions[
 /** Lists the settings that the weights cannot confirm. A wrong one gives other embeddings without any error. */
 function describeUnconfirmed(model: ModelRecipe): string {
   if (resnetFeatures(model) === null) return '';
-  const { lastStride, stemPool, pooling } = model;
-  const choices = Object.entries({ lastStride, stemPool, pooling: pooling ?? 'average' });
+  const { lastStride, stemPool, pooling, inputShape } = model;
+  const choices = Object.entries({
+    lastStride,
+    stemPool,
+    pooling: pooling ?? 'average',
+    inputShape: inputShape.join('×'),
+  });
   return (
-    'The weights do not determine these settings, so they come from the recipe: ' +
+    'The weights cannot confirm these settings, so compare them with your training: ' +
     `${choices.map(([key, value]) => `model.${key} ${value}`).join(', ')}\n`
   );
 }
 
-/** Warns if the embedding layer is new, as with ImageNet weights. `initial` lists the tensors that the file lacked. */
-function newLayerWarning({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
-  // A new BatchNorm after the backbone needs no warning, because it starts as the identity and changes no cosine.
-  if (!initial.some((name) => /^(fc|embedding|b\d+_head)\b.*\.weight$/.test(name))) return '';
-  const own = resnetFeatures({ backbone, width });
-  const other =
-    own !== null ? `, or use the backbone's ${own} features directly with --set=model.embeddingDimension=${own}` : '';
-  return `The embedding layer of ${embeddingDimension} dimensions is new and randomly initialized. Train it${other}\n`;
+/** Says how to get a network that has only the file's layers. */
+function withoutNewLayers({ backbone, width }: ModelRecipe, invented: readonly string[]): string {
+  const numFeatures = resnetFeatures({ backbone, width });
+  if (numFeatures === null) return 'Choose the backbone and the embedding size of the file, export its network as ONNX';
+  const settings = [
+    ...(invented.includes('pool.p') ? ['--set=model.pooling=average'] : []),
+    ...(invented.some((name) => name.startsWith('fc.')) ? [`--set=model.embeddingDimension=${numFeatures}`] : []),
+  ];
+  return settings.length === 0 ? 'Save the whole state_dict' : `Add ${settings.join(' ')}`;
 }

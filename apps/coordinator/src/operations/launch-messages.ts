@@ -1,9 +1,10 @@
 // Prints what `launch` and `serve` say before training, or in its place under --check.
 import { existsSync } from 'node:fs';
-import { CIRCLET_VERSION, messageOf } from '@circlet/common';
+import { CIRCLET_VERSION, EXIT, messageOf, UsageError } from '@circlet/common';
 import { missingWeights, type Recipe, teacherLoss, totalSteps, withoutGraph } from '@circlet/recipe';
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { runInWorker, TaskError } from '../cluster/processes/worker-program.ts';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
@@ -32,6 +33,7 @@ export async function printCheck(
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
   else if (launch.resume === null && existsSync(recipe.data.source))
     log('note', await lengthNote(recipe, options.numMicroBatches));
+  if (recipe.validation.verification?.some(({ source }) => existsSync(source)) === true) await checkPairs(recipe);
   for (const warning of await batchWarnings(original, recipe, options, numGpuNodes)) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
@@ -45,6 +47,20 @@ function loneGpuNote({ loneGpuReason, numWorkers, gpus }: ResolvedLaunch): strin
 
 /** A check stays quick, so it lists the data for at most this long. */
 const MAX_LISTING_MS = 20_000;
+
+/** Refuses the sets of `--validate-on` that a run would refuse. Those that this host lacks may be on the workers' hosts. */
+async function checkPairs(recipe: Recipe): Promise<void> {
+  const verification = recipe.validation.verification?.filter(({ source, pairs = source }) =>
+    [source, pairs].every((path) => existsSync(path)),
+  );
+  const options = { recipe: { ...recipe, validation: { ...recipe.validation, verification } }, plugin: recipe.plugins };
+  const { signal } = new AbortController();
+  await runInWorker('check-pairs', { ...options, device: 'cpu' }, { signal }).catch((error: unknown) => {
+    if (error instanceof TaskError && error.exitCode === EXIT.USAGE)
+      throw new UsageError(error.message, { cause: error });
+    throw error;
+  });
+}
 
 async function lengthNote(recipe: Recipe, numMicroBatches: number): Promise<string> {
   const { stepsPerEpochOf } = await import('@circlet/training/loader');

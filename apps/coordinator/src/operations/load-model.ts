@@ -108,7 +108,8 @@ export async function loadModel(
   }
   async function embed(images: unknown, given: EmbedOptions = {}): Promise<unknown> {
     const { boxes, signal: stop } = checkedOptions('embed', given, ['boxes', 'signal']);
-    if (boxes === undefined) return Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0];
+    if (boxes === undefined)
+      return Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0];
     if (Array.isArray(images)) throw new UsageError('embed: boxes belong to one image. Call it for each image.');
     // These calls are not tracked, because `close` must let them finish the call that it waits for.
     const model = {
@@ -125,7 +126,9 @@ export async function loadModel(
     minFaceSize: userOptions.minFaceSize,
     embed: ((images: unknown, given?: EmbedOptions) => trackCall(() => embed(images, given))) as LoadedModel['embed'],
     embedFaces: (image, given = {}) =>
-      trackCall(() => embedFaces(image, checkedOptions('embedFaces', given, ['scope', 'face', 'signal']), given.signal)),
+      trackCall(() =>
+        embedFaces(image, checkedOptions('embedFaces', given, ['scope', 'face', 'signal']), given.signal),
+      ),
     compare: (first, second, given = {}) =>
       trackCall(async () => {
         const { threshold, far } = checkedOptions('compare', given, ['threshold', 'far']);
@@ -166,7 +169,9 @@ function checkedImage(given: unknown, index: number): Uint8Array | Blob | string
   if (types.isUint8Array(image) || isInstance(image, Blob)) return image;
   if (typeof image !== 'string' && !isInstance(image, URL)) {
     const type = Object.prototype.toString.call(image).slice('[object '.length, -1);
-    throw new UsageError(`Image ${index + 1} is of type ${type}. Pass the bytes of an image file, its path, or raw pixels as { data, width, height, channels }.`);
+    throw new UsageError(
+      `Image ${index + 1} is of type ${type}. Pass the bytes of an image file, its path, or raw pixels as { data, width, height, channels }.`,
+    );
   }
   const text = String(image);
   if (text.startsWith('file://')) return fileURLToPath(text);

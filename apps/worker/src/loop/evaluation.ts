@@ -7,6 +7,7 @@ import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { isStorageOutage } from '@circlet/common';
 import { DataError } from '@circlet/data';
+import type { DistinctImages } from '@circlet/data/copies';
 import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
@@ -58,7 +59,7 @@ export interface EvaluationMemory {
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
 }
 
-export interface HeldOutScores extends RetrievalScores {
+export interface HeldOutScores extends RetrievalScores, Pick<DistinctImages, 'copyOf'> {
   /** The embeddings that were scored. */
   readonly embedded: Embedded;
 }
@@ -193,11 +194,13 @@ export async function scoreFeatures(
     .distinct({ signal, onShare: onProgress })
     .catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   if (distinct === null) return null;
-  const copiesNote = distinct.note;
+  const { note: copiesNote, copyOf } = distinct;
   const { embeddings_ND: features_ND, items_N } = withoutCopies(features, distinct);
   // Given features instead of pixels, `trainer.embed` skips the backbone.
   const embedded = { items_N, embeddings_ND: await trainer.embed(features_ND, items_N.length) };
-  const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare: onProgress }).catch(
+  const scores = await scoreUnseen({ ...dataset, copyOf }, embedded, recipe.model.embeddingDimension, {
+    onShare: onProgress,
+  }).catch(
     skipEvaluation(({ message }) => warnOfSkip(context, copiesNote === null ? message : `${message}. ${copiesNote}`)),
   );
   if (scores === null) return null;
@@ -207,7 +210,7 @@ export async function scoreFeatures(
     ...(copiesNote !== null && { [COPIES]: copiesNote }),
     ...(items.length < dataset.items.length && { [SAMPLE]: sampleNote }),
   };
-  return { ...scores, conventions, embedded };
+  return { ...scores, conventions, embedded, copyOf };
 }
 
 function warnOfSkip({ trainer, log }: EvaluationContext, reason: string): void {
@@ -225,12 +228,12 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
 
 /**
  * Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they do not fit in RAM.
- * @param items - The images on which the model was scored. Another rank may have waited in vain for the others.
+ * @param model - The model's scores, whose images are taken. Another rank may have waited in vain for the others.
  */
 export async function evaluateRawPixels(
   context: EvaluationContext,
   test: HeldOut,
-  items: Int32Array,
+  model: Pick<HeldOutScores, 'embedded' | 'copyOf'>,
 ): Promise<RetrievalScores | null> {
   const { data } = context;
   using _patience = patienceFor(context, test);
@@ -239,8 +242,8 @@ export async function evaluateRawPixels(
   // `pixelKeeper` keeps every image that it loads, and `embedded()` returns them as mean-centred [N, D] vectors.
   const pixels = pixelKeeper((wanted) => data.evaluation(wanted), test.items.length, numValues);
   if (pixels === null) return null;
-  await pixels.load(items);
-  const scores = await scoreUnseen(test.dataset, pixels.embedded(), numValues);
+  await pixels.load(model.embedded.items_N);
+  const scores = await scoreUnseen({ ...test.dataset, copyOf: model.copyOf }, pixels.embedded(), numValues);
   const embedding = 'pixels minus the mean image of the evaluated set';
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }

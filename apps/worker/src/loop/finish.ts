@@ -226,7 +226,8 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   if (trained !== null) link.send('evaluation', scoresMessage('trained', trained.step, trained, split));
   const hasTrainedClasses = countTrainedClasses(split) > 0;
   const { embeddingDimension } = recipe.model;
-  const threshold = calibrateOnImages(test.dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
+  const dataset = { ...test.dataset, copyOf: chosen.copyOf };
+  const threshold = calibrateOnImages(dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
   const evaluation = {
     ...scoresMessage('unseen', step, withSelectionNote(context, chosen, choice.candidates.length), split),
     ...(threshold !== null && { threshold: { json: JSON.stringify(threshold) } }),
@@ -236,7 +237,7 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   using _guard = await runFolder.claim();
   await keepForSummary(runFolder.path, test.dataset, { final: chosen.embedded, pretrained: pretrained?.embedded });
   const skip = skipEvaluation((error) => log('warn', `the raw-pixel baseline was skipped: ${error.message}`));
-  const raw = await evaluateRawPixels(context, test, chosen.embedded.items_N).catch((error: unknown) =>
+  const raw = await evaluateRawPixels(context, test, chosen).catch((error: unknown) =>
     // A stop ends a wait for the disk.
     link.stopRequested && isStorageOutage(error) ? null : skip(error),
   );

@@ -17,9 +17,12 @@ import type { TaskName, TaskRequest } from './messages.ts';
 
 const OUT: Flag = { name: 'out', value: 'FILE', help: 'File to write', isRequired: true };
 
-/** The tasks `model`, `detector`, `trial`, `try-model` and `check-labels` answer a parent process, so they have no subcommand. */
+/** The excluded tasks answer a parent process, so they have no subcommand. */
 const SUBCOMMANDS: Readonly<
-  Record<Exclude<TaskName, 'model' | 'detector' | 'trial' | 'check-labels' | 'try-model'>, readonly Flag[]>
+  Record<
+    Exclude<TaskName, 'model' | 'detector' | 'trial' | 'check-labels' | 'check-pairs' | 'try-model'>,
+    readonly Flag[]
+  >
 > = {
   join: [
     ...JOIN_FLAGS,

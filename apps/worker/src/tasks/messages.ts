@@ -14,6 +14,7 @@ import type { GradientMapOptions } from '@circlet/inference/gradient-maps';
 import type { SearchFlags, SearchResults } from '@circlet/inference/search';
 import type { ModelInfo, ResidentModelOptions, ThresholdChoice } from '@circlet/inference/serving';
 import type { SummariseOptions } from '@circlet/inference/summary';
+import type { Recipe } from '@circlet/recipe';
 import type { PageFlags } from '@circlet/security';
 import type { TrialOptions, TrialResult } from '../selection/trial.ts';
 
@@ -58,6 +59,8 @@ interface Tasks {
   trial: { options: TrialOptions; result: TrialResult };
   /** The result is a warning if the model gives different images the same embedding. */
   'try-model': { options: { readonly model: string }; result: string | null };
+  /** Opens the sets of `--validate-on` as a run does. */
+  'check-pairs': { options: { readonly recipe: Recipe }; result: void };
   'check-labels': { options: LabelCheckOptions; result: LabelCheck };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
   'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };

@@ -35,6 +35,10 @@ const TASKS: { [Name in TaskName]: Task<Name> } = {
   detector: async (options) => (await import('./answer-calls.ts')).answerDetectorCalls(options),
   trial: async (options) => (await import('../selection/trial.ts')).runTrial(options),
   'try-model': async (options) => (await import('@circlet/inference')).tryModel(options),
+  'check-pairs': async ({ recipe }) => {
+    const sets = await (await import('@circlet/inference')).openVerificationSets(recipe, /* decoders */ 1);
+    for (const set of sets) await set[Symbol.asyncDispose]();
+  },
   'check-labels': async (options) => (await import('@circlet/inference')).checkLabels(options, stream),
   summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
   'gradient-maps': async (options) =>

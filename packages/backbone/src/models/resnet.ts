@@ -25,8 +25,11 @@ import { ops, tf } from '../runtime.ts';
 export interface ResNetOptions {
   /** Stride of the last stage: 1 keeps a map twice as high and wide for the same parameters. Default 1. */
   readonly lastStride?: 1 | 2;
-  /** The stem's max pooling: 'padded' by one pixel as in torchvision (default), or 'ceil' mode as in fast-reid. */
-  readonly stemPool?: 'padded' | 'ceil';
+  /**
+   * The stem's max pooling: 'padded' by one pixel as in torchvision (default), in 'ceil' mode as in fast-reid, or padded
+   * with 'no-relu' before it as in reid-strong-baseline.
+   */
+  readonly stemPool?: 'padded' | 'ceil' | 'no-relu';
   /** Adds a BNNeck (Luo et al., CVPRW 2019): a last batch norm whose offset is frozen at 0. Default: true. */
   readonly bnNeck?: boolean;
   /** [height, width, channels]; any size from 16×16 (32×32 with lastStride 2). Default [256, 128, 3]. */
@@ -98,15 +101,19 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   });
 }
 
+const STEM_POOLS = ['padded', 'ceil', 'no-relu'] as const;
+
 const recipeOptions = {
   lastStride: z
     .union([z.literal(1), z.literal(2)])
     .default(1)
     .describe('Stride of the last stage of a ResNet. Re-ID uses 1, and ImageNet weights were trained with 2.'),
   stemPool: z
-    .enum(['padded', 'ceil'])
+    .enum(STEM_POOLS)
     .default('padded')
-    .describe('Max pooling in the stem of a ResNet: padded as in torchvision, or with ceil_mode as in fast-reid.'),
+    .describe(
+      'Max pooling in the stem of a ResNet: padded as in torchvision, with ceil_mode as in fast-reid, or padded without the ReLU before it (no-relu) as in reid-strong-baseline.',
+    ),
   pooling: poolingOption,
 };
 
@@ -136,8 +143,8 @@ function assertOptions(depth: ResNetDepth, options: Required<ResNetOptions>): vo
   // `reduction` is the network's total stride, and so the smallest side that an image may have.
   const problems = sharedProblems({ ...options, dropout: 0, reduction: 16 * options.lastStride });
   if (![1, 2].includes(options.lastStride)) problems.push(`lastStride must be 1 or 2, got ${options.lastStride}`);
-  if (!['padded', 'ceil'].includes(options.stemPool)) {
-    problems.push(`stemPool must be padded or ceil, got ${options.stemPool}`);
+  if (!STEM_POOLS.includes(options.stemPool)) {
+    problems.push(`stemPool must be padded, ceil or no-relu, got ${options.stemPool}`);
   }
   problems.push(...poolingProblems(options.pooling));
   if (problems.length > 0) throw new BackboneOptionsError(`resnet${depth}`, problems);
@@ -159,7 +166,7 @@ interface TrunkOptions {
   readonly inputShape: ImageShape;
   readonly widthMultiplier: number;
   readonly lastStride: 1 | 2;
-  readonly stemPool: 'padded' | 'ceil';
+  readonly stemPool: (typeof STEM_POOLS)[number];
   readonly recompute: readonly number[];
 }
 
@@ -175,9 +182,8 @@ export function resnetTrunk(table: NetworkTable, depth: ResNetDepth, options: Tr
   const width = 64 * widthMultiplier;
   const body: Layer[] = [
     convBatchNorm(table, 'conv1', 'bn1', kaimingConv(inputShape[2], width, 7, 2)),
-    stemPool === 'ceil'
-      ? (x_BHWC) => ceilMaxPool(ops.relu(x_BHWC))
-      : (x_BHWC) => ops.maxPool(ops.relu(x_BHWC), { size: 3, stride: 2, padding: 1 }),
+    ...(stemPool === 'no-relu' ? [] : [relu]),
+    stemPool === 'ceil' ? ceilMaxPool : (x_BHWC) => ops.maxPool(x_BHWC, { size: 3, stride: 2, padding: 1 }),
   ];
   let inChannels = width;
   stageBlocks.forEach((numBlocks, stage) => {

@@ -25,6 +25,7 @@ export { MAX_CONTROL_BYTES } from './limits.ts';
 export {
   hasTrainedClasses,
   COPIES,
+  LEFT_OUT,
   SCORE_NAMES,
   SAMPLE,
   SELECTION,

@@ -41,6 +41,9 @@ export const SELECTION = 'selection';
 /** A note with this name says which copies of images were left out of the scores. */
 export const COPIES = 'copies';
 
+/** A note with this name says how many queries the scores leave out. */
+export const LEFT_OUT = 'leftOut';
+
 /** This convention says that only a sample of the images was scored. */
 export const SAMPLE = 'sample';
 

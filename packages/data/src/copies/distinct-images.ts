@@ -12,16 +12,18 @@ export interface CopyCounts {
   readonly withinClass: number;
   readonly acrossClasses: number;
   readonly ofTrainingImages: number;
-  /** The number that are not scored. It is the sum of the three, unless `hasTrainedImages` is true. */
+  /** The number that are not scored. It is 0 for a given list of queries, and else the sum of the three, unless `hasTrainedImages` is true. */
   readonly leftOut: number;
 }
 
 export interface DistinctImages {
   /** The images that are not to be scored, by their indices in the data set. */
   readonly leftOut: ReadonlySet<number>;
+  /** Among given queries and their gallery, this maps each copy to the first image of its group. */
+  readonly copyOf?: ReadonlyMap<number, number> | undefined;
   /** This is null for a published benchmark, which is scored as its protocol says. */
   readonly copies: CopyCounts | null;
-  /** Whether copies of training images are scored, because too few other images are left. */
+  /** Whether copies of training images are scored, because the queries are given or too few other images are left. */
   readonly hasTrainedImages: boolean;
   /** This says what was left out and what was not searched, without a final period. It is null if there is neither. */
   readonly note: string | null;
@@ -41,8 +43,8 @@ const BENCHMARK_NOTE =
 
 /**
  * Decides which images an evaluation leaves out, so that copies inflate neither scores nor thresholds. An image and its
- * copies form a group, of which one image is scored: the first query, or else the first image. A group that copies a
- * training image is left out entirely, unless too few images would remain.
+ * copies form a group, of which the first is scored. A group that copies a training image is left out entirely, unless
+ * too few images would remain. Given queries and their gallery are scored whole.
  */
 export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
   if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: BENCHMARK_NOTE };
@@ -58,33 +60,30 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   const earlier = trained.map((source) => (isInstance(source, Uint8Array) ? source : sampleOf(source, maxTrained)));
   const originals = await findCopies(images, { ...options, earlier });
   const itemAt = (position: number): Item => images.items.at(position) as Item;
-  const isTrainingImage = (original: number): boolean => original < 0;
-  const keptByOriginal = keptImageOfGroups(originals, (position) => itemAt(position).part === 'query');
-  const untrainedLabels = [...keptByOriginal]
-    .filter(([original]) => !isTrainingImage(original))
-    .map(([, kept]) => itemAt(kept).classIndex);
-  const canLeaveOutTrained = hasPositiveAndNegativePairs(untrainedLabels);
-  const leftOut = new Set<number>();
-  const counts = { withinClass: 0, acrossClasses: 0, ofTrainingImages: 0 };
+  const hasQueries = items.some((_, position) => itemAt(position).part === 'query');
+  const firstOfGroup = new Map<number, number>();
+  const [copyOf, ofTrainingImages] = [new Map<number, number>(), new Set<number>()];
+  const counts = { withinClass: 0, acrossClasses: 0 };
+  const untrainedLabels: number[] = [];
   originals.forEach((original, position) => {
-    const kept = keptByOriginal.get(original) as number;
-    const isExtraCopy = kept !== position;
-    if (isTrainingImage(original)) {
-      counts.ofTrainingImages++;
-      if (isExtraCopy || canLeaveOutTrained) leftOut.add(items[position] as number);
-    } else if (isExtraCopy) {
-      if (itemAt(kept).classIndex === itemAt(position).classIndex) counts.withinClass++;
-      else counts.acrossClasses++;
-      leftOut.add(items[position] as number);
-    }
+    const first = firstOfGroup.get(original) ?? position;
+    firstOfGroup.set(original, first);
+    if (first !== position) copyOf.set(items[position] as number, items[first] as number);
+    if (original < 0) ofTrainingImages.add(items[position] as number);
+    else if (first === position) untrainedLabels.push(itemAt(position).classIndex);
+    else if (itemAt(first).classIndex === itemAt(position).classIndex) counts.withinClass++;
+    else counts.acrossClasses++;
   });
-  const copies = { ...counts, leftOut: leftOut.size };
-  const hasTrainedImages = counts.ofTrainingImages > 0 && !canLeaveOutTrained;
+  const hasTrainedImages = ofTrainingImages.size > 0 && (hasQueries || !hasPositiveAndNegativePairs(untrainedLabels));
+  const isLeftOut = (item: number): boolean => copyOf.has(item) || (!hasTrainedImages && ofTrainingImages.has(item));
+  const leftOut = new Set(hasQueries ? [] : items.filter(isLeftOut));
+  const copies = { ...counts, ofTrainingImages: ofTrainingImages.size, leftOut: leftOut.size };
   const notes = [
-    noteOf(copies, items.length, hasTrainedImages),
+    noteOf(copies, items.length, hasTrainedImages, hasQueries),
     coverageNote(countImages(earlier), countImages(trained)),
   ];
-  return { leftOut, copies, hasTrainedImages, note: notes.filter((note) => note !== null).join('. ') || null };
+  const note = notes.filter((each) => each !== null).join('. ') || null;
+  return { leftOut, ...(hasQueries && { copyOf }), copies, hasTrainedImages, note };
 }
 
 /** Each set keeps its last sample, because `imageFingerprints` then decodes that only once. */
@@ -112,16 +111,6 @@ function coverageNote(numSearched: number, numTrained: number): string | null {
   return `Only ${formatCount(numSearched)} of the ${formatCount(numTrained)} training images were searched for copies, so copies of the others may raise these scores`;
 }
 
-/** Maps each group's original to the index of the image that is kept: its first query, or else its first image. */
-function keptImageOfGroups(originals: Int32Array, isQuery: (index: number) => boolean): Map<number, number> {
-  const keptByOriginal = new Map<number, number>();
-  originals.forEach((original, index) => {
-    const kept = keptByOriginal.get(original);
-    if (kept === undefined || (isQuery(index) && !isQuery(kept))) keptByOriginal.set(original, index);
-  });
-  return keptByOriginal;
-}
-
 function hasPositiveAndNegativePairs(labels: readonly number[]): boolean {
   const numClasses = new Set(labels).size;
   return numClasses > 1 && labels.length > numClasses;
@@ -132,18 +121,22 @@ function isBenchmark(dataset: ImageDataset): boolean {
   return dataset.isBenchmark === true || (dataset.items.length > 0 && dataset.locate(0).decoding === 'reference');
 }
 
-function noteOf(copies: CopyCounts, numImages: number, hasTrainedImages: boolean): string | null {
-  const { withinClass, acrossClasses, ofTrainingImages, leftOut } = copies;
+function noteOf(copies: CopyCounts, numImages: number, hasTrainedImages: boolean, hasQueries: boolean): string | null {
+  const { withinClass, acrossClasses, ofTrainingImages } = copies;
+  const numCopies = withinClass + acrossClasses + ofTrainingImages;
   const ofAll = (count: number): string => `${formatCount(count)} of the ${formatCount(numImages)} evaluated images`;
-  if (hasTrainedImages) {
+  if (hasTrainedImages && !hasQueries) {
     return `${ofAll(ofTrainingImages)} are copies of training images, and too few others are left to score, so these scores are inflated. Evaluate on new images`;
   }
-  if (leftOut === 0) return null;
+  if (numCopies === 0) return null;
   const kinds = [
     [withinClass, 'within a class'],
     [acrossClasses, 'across classes'],
     [ofTrainingImages, 'of training images'],
   ] as const;
   const parts = kinds.filter(([count]) => count > 0).map(([count, kind]) => `${formatCount(count)} ${kind}`);
-  return `Copies were left out of the scores and the threshold: ${ofAll(leftOut)} (${parts.join(', ')}). \`circlet inspect\` lists copies`;
+  const fate = hasQueries
+    ? 'The queries and the gallery are scored whole. Without cameras, a query ignores its own copies. The copies are'
+    : 'Copies were left out of the scores and the threshold:';
+  return `${fate} ${ofAll(numCopies)} (${parts.join(', ')}). \`circlet inspect\` lists copies`;
 }

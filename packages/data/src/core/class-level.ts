@@ -33,6 +33,8 @@ const SEPARATE_CLASS = /forg|fake|spoof|father|mother|parent|child|^son|daughter
 
 /** A rule decides if more than this fraction of the folders follow it. */
 const MOST = 2 / 3;
+/** More top folders than this are not taken for views, such as `Visible` and `Thermal`. */
+const MAX_VIEWS = 3;
 
 /** Parses `--class-level`. @throws DataOptionsError */
 export function classLevelOf(text: string | number): ClassLevel {
@@ -70,6 +72,16 @@ export function readFolders(folders: readonly string[], requested: ClassLevel): 
   let level = requested === 'auto' ? guessLevel(tree) : requested;
   if (typeof level === 'number' && level >= depth) level = 'last';
   return { classOf: (folder) => className(folder, level, numWrappers), description: describeChoice(tree, level) };
+}
+
+/** A few top folders with the same numbered subfolders may be views of the same people, or groups of different ones. */
+export function hasRecurringNumbers(folders: readonly string[]): boolean {
+  const numWrappers = wrapperDepth(folders);
+  const tree = { folders, numWrappers, depth: 2 };
+  if (folders.some((folder) => levelOf(folder, numWrappers) !== 2) || guessLevel(tree) === 'name') return false;
+  const names = classesAt(tree, 'name');
+  const areFewParents = 2 * classesAt(tree, 1).length <= names.length && classesAt(tree, 1).length <= MAX_VIEWS;
+  return areFewParents && names.length < MOST * folders.length && isTrueOfMost(names, (name) => /^\d+$/.test(name));
 }
 
 function levelOf(folder: string, numWrappers: number): number {

@@ -11,6 +11,7 @@ const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
   3: WITH_HEIC,
   4: WITH_HEIC,
   5: WITH_HEIC,
+  6: WITH_HEIC,
 };
 
 /** Image formats that some or all versions do not read. They are reported apart from files that are not images at all. */

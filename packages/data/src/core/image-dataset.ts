@@ -21,6 +21,11 @@ export interface ImageDataset extends Dataset {
   readonly sources: readonly string[];
   /** Whether the data is in a published benchmark's format. Its protocol then scores copies like any other image. */
   readonly isBenchmark?: boolean | undefined;
+  /**
+   * Whether a query ignores the matches from its own camera. `openDataset` decides it, and views of the data set keep it.
+   * @hidden
+   */
+  readonly usesCameras?: boolean | undefined;
   /** These are the data set's verification pairs, if it has any. */
   readonly pairs?: DatasetPairs;
   /** An evaluation protocol needs these files besides the images. */

@@ -4,14 +4,14 @@
 // 3. The image is dropped if its class has a name such as `unknown`.
 // These rules have versions, so that a resumed run keeps the labels with which it began.
 import { DataLayoutError, DataOptionsError } from '../errors.ts';
-import { readFolders } from './class-level.ts';
+import { hasRecurringNumbers, readFolders } from './class-level.ts';
 import { parentOf } from './file-names.ts';
 import type { ImageDataset } from './image-dataset.ts';
 import { chooseLayout, classFolders, type ImageLabel, type Labeling, type LayoutOptions } from './layout.ts';
 import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
 import type { SkipLog } from './skipped-files.ts';
 import { resolveSplitRoles } from './split-names.ts';
-import { type UnknownLabelOptions, unknownLabelTest } from './unknown-labels.ts';
+import { isDistractor, type UnknownLabelOptions, unknownLabelTest } from './unknown-labels.ts';
 
 /** `allowLooseImages` makes labels optional: it accepts images outside any class folder. */
 type Options = ReaderOptions & LayoutOptions & UnknownLabelOptions & { readonly allowLooseImages?: boolean };
@@ -39,12 +39,14 @@ export function labelImages(root: string, paths: readonly string[], options: Opt
     skipLog.add(labelOrSkipReason, path);
     return undefined;
   });
-  const { classOfFolder, descriptions, isGuess } = classesOfFolders(labeling, pathLabels, options);
+  const { classOfFolder, descriptions, isGuess } = classesOfFolders(root, labeling, pathLabels, options);
   const isUnknown = unknownLabelTest(options);
+  const hasQueries = pathLabels.some((label) => label?.part === 'query' && !isUnknown(label.className));
   const labels = pathLabels.map((label) => {
     if (label === undefined) return undefined;
     const className = classOfFolder.get(label.className) ?? label.className;
-    if (!isUnknown(className)) return className === label.className ? label : { ...label, className };
+    const isKept = !isUnknown(className) || (hasQueries && isDistractor(className, label.part, options));
+    if (isKept) return className === label.className ? label : { ...label, className };
     skipLog.add('unknownLabel', className);
     return undefined;
   });
@@ -82,14 +84,22 @@ function chooseLabeling(root: string, paths: readonly string[], options: Options
  * Without `--class-level`, the level is guessed. Older readers and the layout `classes` take the innermost folder.
  */
 function classesOfFolders(
+  root: string,
   labeling: Labeling,
   labels: LabeledImages['labels'],
-  { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto' }: Options,
+  { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto', allowLooseImages = false }: Options,
 ): { classOfFolder: Map<string, string>; descriptions: string[]; isGuess: boolean } {
   const canGuess = readerVersion >= 3 && layout !== 'classes';
   const level = classLevel === 'auto' && !canGuess ? 'last' : classLevel;
   const isGuess = level === 'auto';
   const folders = labeling.isByFolders ? [...new Set(labels.flatMap((label) => label?.className ?? []))] : [];
+  if (isGuess && readerVersion >= 6 && !allowLooseImages && hasRecurringNumbers(folders)) {
+    throw new DataLayoutError(root, `has the same numbers in several folders, as in ${folders[0]}`, [
+      '--class-level=name takes a number for one class in all folders',
+      '--class-level=last takes them for different classes',
+      'Folders that are named query and gallery are searched one in the other',
+    ]);
+  }
   const { classOf, description } = readFolders(folders, level);
   const classOfFolder = new Map(folders.map((folder) => [folder, classOf(folder)]));
   return { classOfFolder, descriptions: description === null ? [] : [description], isGuess };

@@ -3,6 +3,7 @@ import { DataLayoutError } from '../errors.ts';
 import type { ClassLevel } from './class-level.ts';
 import { parentOf } from './file-names.ts';
 import { type NameReader, patternReader, recognizeNames } from './name-labels.ts';
+import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
 import type { SkipReason } from './skipped-files.ts';
 import { AS_CLASSES, findSplits, listOf, partsOf, type Placements } from './split-folders.ts';
 import { resolveSplitRoles } from './split-names.ts';
@@ -58,14 +59,14 @@ export const classFolders: Labeling = {
  * @param paths - The path of every image below the root, with `/` separators.
  * @throws DataLayoutError if several layouts fit the paths, or the requested one does not; DataOptionsError
  */
-export function chooseLayout(root: string, paths: readonly string[], options: LayoutOptions): Labeling {
+export function chooseLayout(root: string, paths: readonly string[], options: LayoutOptions & ReaderOptions): Labeling {
   const { namePattern, layout = namePattern === undefined ? 'classes' : 'auto' } = options;
   if (layout === 'classes') return classFolders;
   const folders = new Set<string>();
   for (const path of paths) folders.add(parentOf(path));
   const isUserChoice = layout !== 'auto' || namePattern !== undefined;
   // A placement gives a folder's split and its path below that: `train/cat` has { part: 'train', below: 'cat' }.
-  const inSplits = findSplits(root, [...folders], isUserChoice);
+  const inSplits = findSplits(root, [...folders], isUserChoice, options.readerVersion ?? READER_VERSION);
   if (inSplits === null && layout === 'splits') {
     throw new DataLayoutError(root, 'has no split folders such as train, val, test, query and gallery', [AS_CLASSES]);
   }

@@ -12,11 +12,13 @@ export interface NameLabel {
 /** Returns null for a path that does not follow the naming scheme. */
 export type NameReader = (path: string) => NameLabel | null;
 
+/** This matches 0000_000_01_0303morning_0008_0.jpg. */
+export const MSMT17_NAME: RegExp = /^(\d{4})_\d{3}_(\d{2})_\d{4}(?:morning|noon|afternoon)_/;
+
 const REID_SCHEMES: readonly RegExp[] = [
   // Market-1501, DukeMTMC-reID and VeRi-776: 0002_c1s1_000451_03.jpg, 0005_c2_f0046985.jpg, 0002_c002_00030600_0.jpg
   /^(-1|\d{1,6})_c(?:am)?(\d{1,4})(?:s\d|[_.])/i,
-  // MSMT17: 0000_000_01_0303morning_0008_0.jpg
-  /^(\d{4})_\d{3}_(\d{2})_\d{4}(?:morning|noon|afternoon)_/,
+  MSMT17_NAME,
   // CUHK03: 2_037_1_04.png, where the camera pair and the number within it identify the person
   /^([1-5]_\d{3})_([12])_\d{2}\./,
 ];

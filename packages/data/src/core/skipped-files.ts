@@ -19,6 +19,7 @@ export type SkipReason =
   | 'outsideSplits'
   | 'noMatch'
   | 'junk'
+  | 'distractor'
   | 'unknownLabel'
   | 'notListed'
   | 'incompleteRow'
@@ -40,6 +41,10 @@ const REASONS: Readonly<Record<SkipReason, readonly [string, IgnoredReason | nul
   outsideSplits: ['image(s) outside the split folders', 'outsideClasses'],
   noMatch: ['image(s) with a name that does not match the name pattern', 'outsideClasses'],
   junk: ['junk image(s) (identity -1)', 'notAnImage'],
+  distractor: [
+    'distractor(s) (identity 0) outside a gallery (--unknown-labels=keep makes them a class)',
+    'outsideClasses',
+  ],
   unknownLabel: [
     'image(s) whose label means "not identified" (--unknown-labels=keep makes it a class)',
     'outsideClasses',

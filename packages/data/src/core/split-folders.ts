@@ -4,6 +4,7 @@ import type { Part } from '../contract.ts';
 import { DataLayoutError } from '../errors.ts';
 import { wrapperDepth } from './class-level.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
+import type { ReaderVersion } from './reader-version.ts';
 import { isFullTrainingSet, partOfName, splitsAmong } from './split-names.ts';
 
 /** Where a folder of images lies: in which split, and at which path `below` that split's folder, or ''. */
@@ -24,6 +25,13 @@ const SKIPPING_OTHERS = '--layout=splits reads the splits and skips the other fo
 /** These folders stand beside the splits in well-known layouts, and repeat their images or have no labels. */
 const EXTRA_FOLDER = /^(?:multi[_-]?query|gt_(?:bbox|query)|unlabell?ed|(?:\w+_)?pred(?:ict(?:ions?)?)?)$/i;
 
+/** Occluded-REID and Partial-REID name their queries and their gallery after what the images show. */
+const BODY_FOLDERS: Readonly<Record<string, Part>> = {
+  occluded_body_images: 'query',
+  partial_body_images: 'query',
+  whole_body_images: 'gallery',
+};
+
 /** A split whose only folder has such a name has no classes. */
 const NOT_A_CLASS = /^(?:images?|imgs?|photos?|data|all|unknown|unlabell?ed)$/i;
 
@@ -36,10 +44,18 @@ const IMAGE_FOLDER = /^(?:images?|imgs?|photos?|pictures?|data)$/i;
  * @param isUserChoice - Whether the user gave a layout or a pattern. Other folders are then skipped, not refused.
  * @returns null if the folders are not splits
  */
-export function findSplits(root: string, folders: readonly string[], isUserChoice: boolean): Placements | null {
+export function findSplits(
+  root: string,
+  folders: readonly string[],
+  isUserChoice: boolean,
+  version: ReaderVersion,
+): Placements | null {
   const numWrappers = wrapperDepth(folders);
   const subtrees = groupByTopFolder(folders, numWrappers);
   const partByName = topLevelSplits([...subtrees.keys()]);
+  for (const [name, part] of Object.entries(BODY_FOLDERS)) {
+    if (version >= 6 && subtrees.has(name)) partByName.set(name, part);
+  }
   if (partByName.size === 0) return splitsWithinClasses(root, folders, numWrappers, isUserChoice);
 
   const subtreeOf = (name: string): Subtree => subtrees.get(name) as Subtree;

@@ -42,6 +42,7 @@ export function subset(
     ignored: dataset.ignored,
     sources: dataset.sources,
     isBenchmark: dataset.isBenchmark,
+    usesCameras: dataset.usesCameras,
     reads: dataset.reads,
     locate: (itemIndex) => dataset.locate(originalIndex[itemIndex] as number),
   });

@@ -1,3 +1,4 @@
+import type { Item, Part } from '../contract.ts';
 import { looseClassKey } from './describe.ts';
 import type { DatasetPairs, ImageDataset } from './image-dataset.ts';
 import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
@@ -49,20 +50,29 @@ export function unknownLabelTest(options: ReadingOptions): (label: string) => bo
   };
 }
 
+/** A gallery keeps its unidentified images, which match no query. The label -1 marks junk, which no benchmark ranks. */
+export function isDistractor(label: string, part: Part | undefined, options: ReaderOptions): boolean {
+  return (options.readerVersion ?? READER_VERSION) >= 6 && part === 'gallery' && !/(^|\/)[-−]0*1(\.0+)?$/.test(label);
+}
+
 /** Leaves out the unidentified images of a data set whose reader has made a class of them. */
 export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOptions): ImageDataset {
   const { classes, name, caveats, skipped = [] } = dataset;
   const isUnknown = unknownLabelTest(options);
-  const known = [...classes.keys()].filter((index) => !isUnknown(classes[index] as string));
-  if (known.length === classes.length) return dataset;
+  if (!classes.some(isUnknown)) return dataset;
+  const isKept = ({ classIndex, part }: Item): boolean =>
+    !isUnknown(classes[classIndex] as string) || isDistractor(classes[classIndex] as string, part, options);
   const skipLog = new SkipLog();
-  dataset.items.forEach(({ classIndex }) => {
-    if (isUnknown(classes[classIndex] as string)) skipLog.add('unknownLabel', classes[classIndex] as string);
+  const withImages = new Set<number>();
+  dataset.items.forEach((item) => {
+    if (isKept(item)) withImages.add(item.classIndex);
+    else skipLog.add('unknownLabel', classes[item.classIndex] as string);
   });
-  const { pairs, warnings } = pairsWithout(dataset, isUnknown);
+  const known = [...classes.keys()].filter((index) => withImages.has(index) || !isUnknown(classes[index] as string));
+  const { pairs, warnings } = pairsWithout(dataset, isKept);
   return {
     ...(pairs && { pairs }),
-    ...subset(dataset, known, name, `${known.length} of these classes are identified`),
+    ...subset(dataset, known, name, `${known.length} of these classes are identified`, isKept),
     caveats: [...caveats, ...skipLog.lines, ...warnings],
     skipped: [...skipped, ...skipLog.skipped],
     [Symbol.asyncDispose]: () => dataset[Symbol.asyncDispose](),
@@ -71,12 +81,12 @@ export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOpt
 
 /** Keeps the verification pairs of which both images remain, with the indices that those get. */
 function pairsWithout(
-  { classes, items, pairs }: ImageDataset,
-  isLeftOut: (label: string) => boolean,
+  { items, pairs }: ImageDataset,
+  isKept: (item: Item) => boolean,
 ): { pairs?: DatasetPairs; warnings: string[] } {
   if (pairs === undefined) return { warnings: [] };
   let numKept = 0;
-  const newIndexOf = items.map(({ classIndex }) => (isLeftOut(classes[classIndex] as string) ? -1 : numKept++));
+  const newIndexOf = items.map((item) => (isKept(item) ? numKept++ : -1));
   const moved = pairs.items.map((item) => newIndexOf[item] as number);
   const isWhole = (pair: number): boolean => moved[2 * pair] !== -1 && moved[2 * pair + 1] !== -1;
   const same = pairs.same.filter((_, pair) => isWhole(pair));

@@ -98,6 +98,17 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   return (['webdataset', 'tfrecord'] as const).find((kind) => kinds.includes(kind)) ?? 'folder';
 }
 
+/** VehicleID has no reader, because a table serves. @throws FormatUnsupportedError with the command that makes it */
+export function assertNotVehicleId(path: string): void {
+  if (!['image', 'train_test_split/train_list.txt'].every((name) => pathExists(join(path, name)))) return;
+  const program = `BEGIN { print "path,label,split" } NF > 1 { print "image/" $1 ".jpg," $2 + 0 "," (FNR == NR ? "train" : "test") }`;
+  throw new FormatUnsupportedError(
+    path,
+    "a folder in VehicleID's layout",
+    `make a table of its lists, and give that as the data. In the folder, run: awk '${program}' train_test_split/train_list.txt train_test_split/test_list_800.txt > small.csv`,
+  );
+}
+
 function entriesOf(path: string): Dirent[] {
   try {
     return readdirSync(path, { withFileTypes: true });

@@ -11,6 +11,7 @@ import { readOr } from '../core/disk-faults.ts';
 import { isImageName } from '../core/file-names.ts';
 import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
 import { LAYOUTS } from '../core/layout.ts';
+import { ignoresOwnCamera } from '../core/match-protocol.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { retryScan } from '../core/retry-read.ts';
 import { withoutUnknownClasses } from '../core/unknown-labels.ts';
@@ -25,7 +26,7 @@ import { openCfp } from './faces/open-cfp.ts';
 import { openIjb } from './faces/open-ijb.ts';
 import { openMegaface } from './faces/open-megaface.ts';
 import { asDataError, listFolder, openImageFile } from './folder.ts';
-import { type DatasetKind, kindOfFile, kindOfFolder } from './kinds.ts';
+import { assertNotVehicleId, type DatasetKind, kindOfFile, kindOfFolder } from './kinds.ts';
 import { openVerificationBin } from './open-bin.ts';
 import { openTar } from './open-tar.ts';
 import { openPrepared } from './prepared/open-prepared.ts';
@@ -35,6 +36,7 @@ import { openRecordIO } from './recordio/open-recordio.ts';
 import { openCuhk03 } from './reid/open-cuhk03.ts';
 import { openMarket } from './reid/open-market.ts';
 import { openMsmt17 } from './reid/open-msmt17.ts';
+import { withoutDistractorClass, withSplitsApart } from './reid/person-numbers.ts';
 import { openCars } from './retrieval/open-cars.ts';
 import { openCub } from './retrieval/open-cub.ts';
 import { openInShop } from './retrieval/open-in-shop.ts';
@@ -77,6 +79,7 @@ const READERS: Readonly<Record<DatasetKind, Open>> = {
   lst: openLst,
   'verification-bin': openVerificationBin,
   market1501: openMarket,
+  'market1501-500k': (source, options) => openMarket(source, options, /* addsDistractors */ true),
   msmt17: openMsmt17,
   cuhk03: openCuhk03,
   cub: openCub,
@@ -107,7 +110,8 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
   warnOfUnknown('openDataset', options, DATASET_OPTIONS);
   const dataset = await retryScan(source, () => openByKind(source, options));
-  return { ...dataset, caveats: [...dataset.caveats, ...unusedOptionWarnings(dataset, options)] };
+  const usesCameras = dataset.sources.length > 0 && ignoresOwnCamera(dataset);
+  return { ...dataset, usesCameras, caveats: [...dataset.caveats, ...unusedOptionWarnings(dataset, options)] };
 }
 
 /**
@@ -164,9 +168,17 @@ async function openByKind(source: string, options: OpenDatasetOptions): Promise<
   if (resolvedKind === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
   const isBenchmark = BENCHMARK_KINDS.includes(resolvedKind as DatasetKind);
   return withDecoding(
-    isBenchmark ? { ...dataset, isBenchmark } : dataset,
+    withPersonNumbers(isBenchmark ? { ...dataset, isBenchmark } : dataset, resolvedKind, options),
     decodingOf(resolvedKind as DatasetKind, readerVersion),
   );
+}
+
+/** Applies a re-ID benchmark's numbering to the labels that come from paths or from a table. */
+function withPersonNumbers(dataset: ImageDataset, kind: string, options: OpenDatasetOptions): ImageDataset {
+  const { readerVersion = READER_VERSION, allowLooseImages = false, unknownLabels } = options;
+  const isOwnFormat = labelSourceOf(dataset) === 'its own format' && !kind.startsWith('market1501');
+  if (readerVersion < 6 || allowLooseImages || isOwnFormat) return dataset;
+  return withSplitsApart(unknownLabels === 'keep' ? dataset : withoutDistractorClass(dataset));
 }
 
 /** These are published benchmarks, whose scores are comparable only if images are decoded as their own code does. */
@@ -174,6 +186,7 @@ const BENCHMARK_KINDS: readonly DatasetKind[] = [
   'recordio',
   'verification-bin',
   'market1501',
+  'market1501-500k',
   'msmt17',
   'cuhk03',
   'cub',
@@ -236,7 +249,11 @@ async function detectKind(source: string, options: OpenDatasetOptions): Promise<
   const stats = await stat(source).catch((error: unknown) => {
     throw asDataError(source, error);
   });
-  if (stats.isDirectory()) return hasExplicitLayout(options) ? 'folder' : kindOfFolder(source, readerVersion);
+  if (stats.isDirectory()) {
+    if (hasExplicitLayout(options)) return 'folder';
+    if (readerVersion >= 6 && options.allowLooseImages !== true) assertNotVehicleId(source);
+    return kindOfFolder(source, readerVersion);
+  }
   if (!stats.isFile()) throw new DataKindError(source, 'neither a folder nor a file');
   const kind = kindOfFile(source);
   // Version 1 of the file-reading rules, which older runs keep, takes every tar file for a WebDataset shard.

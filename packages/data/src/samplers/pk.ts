@@ -88,10 +88,17 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     }
     return batch;
   };
+  const numShown = (): number =>
+    usable.reduce(
+      (sum, c) => sum + Math.min(sizeOf(c), imagesPerClass * Math.min(visitsPerEpoch(c), stepsPerEpoch)),
+      0,
+    );
   const leftOut = dataset.classes.length - usable.length;
   const note =
     `P×K: an epoch has ${stepsPerEpoch} steps of ${classesPerBatch} classes × ${imagesPerClass} images${sources === null ? '' : ' of different sources'}` +
-    (plan.everyImage === true ? '; classes are sampled in proportion to their size' : '') +
+    (plan.everyImage === true
+      ? `; classes are sampled in proportion to their size, and an epoch shows at most ${numShown()} of the ${numImages} images`
+      : '') +
     (leftOut > 0 ? `; ${leftOut} classes with fewer than 2 images are left out` : '');
   const savedPlan = { ...otherOptions, stepsPerEpoch, ...((hasPattern || shuffleBatch) && { shuffleBatch }) };
   return plannedSampler({ kind: 'pk', ...savedPlan }, globalBatch, stepsPerEpoch, [note], globalBatchOf);

@@ -59,7 +59,7 @@ export interface PkPlan extends WeightedPlan {
   readonly stepsPerEpoch?: number;
   /** Whether a class's K images come from as many sources (cameras) as possible. Default: false. */
   readonly acrossSources?: boolean;
-  /** Whether an epoch visits each image once, instead of each class equally often. It then sets its own length. Default false. */
+  /** Whether an epoch draws each class once for every K of its images, instead of all equally often. It then sets its own length. Default false. */
   readonly everyImage?: boolean;
   /**
    * Whether a batch has the first image of every class, then the second of every class, and so on. A micro-batch's batch

@@ -28,7 +28,11 @@ export function clippedBox(
  */
 export function cropRegion(image: Reduced<Pixels>, { landmarks, box }: Region): Pixels {
   const { channels, scale = 1 } = image;
-  if (landmarks !== undefined) return alignFace(image, landmarks.map((value) => value * scale));
+  if (landmarks !== undefined)
+    return alignFace(
+      image,
+      landmarks.map((value) => value * scale),
+    );
   if (box === undefined) return image;
   const { left, top, width, height } = clippedBox(image, box);
   if (width < 1 || height < 1) {

@@ -99,7 +99,7 @@ describe('reader version 1', () => {
     });
     await prepareDataset(dataset, { folder: join(folder.path, 'new') });
     const versions = ['old', 'begun', 'new', 'none'].map((name) => readerVersionOfPrepared(join(folder.path, name)));
-    expect(versions).toEqual([1, 1, 5, 5]);
+    expect(versions).toEqual([1, 1, 6, 6]);
   });
 });
 

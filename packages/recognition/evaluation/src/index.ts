@@ -21,6 +21,7 @@ export {
   mergeDistractorCounts,
 } from './distractor-counts.ts';
 export { type DistractorOptions, type DistractorScores, evaluateDistractors, mustCountAll } from './distractors.ts';
+export { evaluateDrawnGallery } from './drawn-gallery.ts';
 export { type LabelledEmbeddings, type UnitEmbeddings, unitEmbeddings } from './embeddings.ts';
 export {
   EmbeddingNotFiniteError,

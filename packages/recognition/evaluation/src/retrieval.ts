@@ -92,6 +92,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     );
   }
 
+  const numLoneQueries = options.labels.length - numQueries;
   const metrics = [...ks.map((k) => `recallAt${k}`), 'map', 'mapAtR', 'rPrecision', ...(hasCameras ? ['minp'] : [])];
   const byMetric = <T>(valueOf: (sums: ClassSums) => T) =>
     Object.fromEntries(metrics.map((metric) => [metric, valueOf(tally.byClass(metric))])) as ByMetric<T>;
@@ -114,7 +115,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     perClass: byMetric((sums) => sums),
     numQueries,
     numGallery,
-    numLoneQueries: options.labels.length - numQueries,
+    numLoneQueries,
     numZeroEmbeddings,
     conventions: {
       similarity: 'cosine; zero embeddings have similarity 0 to all',
@@ -123,6 +124,9 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
         : 'queries against a separate gallery',
       ...(hasCameras && { excluded: "gallery entries of the query's class and camera" }),
       loneQueries: 'left out of all means',
+      ...(numLoneQueries > 0 && {
+        leftOut: `${numLoneQueries} of the ${options.labels.length} queries have no match, and are not scored`,
+      }),
       ties: 'by gallery index, lowest first',
       map: 'plain: mean over hits of hits so far / rank, over the whole gallery',
       mapAtR:

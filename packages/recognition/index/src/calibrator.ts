@@ -64,7 +64,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
       if (rate !== undefined) checkedRate(rate);
       const state = await store.state();
       const options = { threshold, falseIdentificationRate: rate };
-      const measured = await cache.get(state, /* waits */ state.count < SMALL_INDEX);
+      const measured = await cache.get(state, /* waits */ state.count < SMALL_INDEX && threshold === undefined);
       if (measured !== null) return calibrationOf(measured, state, options);
       if (threshold !== undefined) {
         return { threshold, basis: 'given', falseIdentificationRate: null, missRate: null, warnings: [], doubts: [] };

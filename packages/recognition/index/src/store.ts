@@ -276,5 +276,7 @@ export function assertSameModel(location: string, stored: StoredModel, given: St
 }
 
 export function noIndexError(location: string): IndexError {
-  return new IndexFormatError(`There is no index at ${location}, and creating one needs a model. Run circlet index add, or call openIndex(location, { model })`);
+  return new IndexFormatError(
+    `There is no index at ${location}, and creating one needs a model. Run circlet index add, or call openIndex(location, { model })`,
+  );
 }

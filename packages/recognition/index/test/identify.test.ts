@@ -73,14 +73,15 @@ it('an index takes vectors from another realm', async () => {
 it('answers while a calibration is under way, whether it is the first, a due or an overdue one', async () => {
   await using folder = await temporaryFolder();
   // A measurement cannot end before the model has answered.
-  let gate = Promise.withResolvers<string[]>();
-  await using index = await openIndex(folder.path, { model: { ...vectorModel(64), trainedLabels: () => gate.promise } });
+  let gate = Promise.resolve<string[]>([]);
+  let open: (labels: string[]) => void;
+  await using index = await openIndex(folder.path, { model: { ...vectorModel(64), trainedLabels: () => gate } });
   const query = view(64, 0, 9, 0.1);
   const addAndAsk = async (begin: number, end: number): Promise<unknown[]> => {
-    gate = Promise.withResolvers();
+    gate = new Promise((resolve) => (open = resolve));
     await index.addAll(views(64, range(begin, end), 2));
     const answers = [await index.identify(query, { threshold: 0.6 }), await index.identify(query)];
-    gate.resolve([]);
+    open([]);
     await curatorOf(index).thresholds.settle();
     expect((await index.identify(query)).warnings).not.toContainEqual(naming('estimated'));
     return answers;
@@ -119,10 +120,18 @@ it('answers for each box of raw pixels, also for none, an empty one and one outs
   await using folder = await temporaryFolder();
   await using index = await openIndex(folder.path, { model: pixelModel(8) });
   await index.add(await photo(2), { label: 'two' });
-  const data = await sharp(await sideBySide(1, 2)).removeAlpha().toColourspace('srgb').raw().toBuffer();
+  const data = await sharp(await sideBySide(1, 2))
+    .removeAlpha()
+    .toColourspace('srgb')
+    .raw()
+    .toBuffer();
   const frame = { data, width: 128, height: 64, channels: 3 } as const;
   const nothing = { label: null, similarity: null, neighbours: [] };
-  const boxes = [[500, 0, 600, 64], [64, -9, 140, 64], [128, 0, 128, 64]];
+  const boxes = [
+    [500, 0, 600, 64],
+    [64, -9, 140, 64],
+    [128, 0, 128, 64],
+  ];
   expect(await index.identify(frame, { boxes })).toMatchObject({
     boxes: [nothing, { label: 'two', similarity: 1 }, nothing],
     warnings: expect.arrayContaining([naming('500,0,600,64')]) as unknown,

@@ -77,6 +77,7 @@ it('calibrates and screens a large index in a thread, beside a writer, and passe
   const started = once(process, 'worker');
   const [suspects] = await Promise.all([index.suspects(), started.then(() => index.rename('thing 9', 'ninth'))]);
   expect(suspects).toMatchObject([{ kind: 'misfiled', item: { id: ids.at(-1) } }]);
+  await index.calibrate();
   expect(await index.identify(view(64, 9, 9))).toMatchObject({ label: 'ninth', basis: 'index' });
 
   await using other = await openIndex(second, { model: pixelModel(8) });

@@ -7,7 +7,7 @@ import type { Recipe } from '@circlet/recipe';
 import { RANDOM_START } from '@circlet/recipe/internal';
 import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
-import { describeMatch, matchWeights, readWeights, WeightsMismatchError } from '@circlet/weights';
+import { codeBaseOf, describeMatch, matchWeights, readWeights, WeightsMismatchError } from '@circlet/weights';
 import { tryPictures } from './try-pictures.ts';
 
 type Logger = (level: 'note' | 'warn', text: string) => void;
@@ -51,6 +51,14 @@ export async function readInitialWeights(
   });
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
+  const codeBase = codeBaseOf(file, model.backbone);
+  const stem = codeBase?.fixed['model.stemPool'] ?? model.stemPool;
+  if (stem !== model.stemPool) {
+    log(
+      'warn',
+      `The recipe has another stem than ${codeBase?.name}. To keep theirs, pass --set=model.stemPool=${String(stem)}`,
+    );
+  }
   return { tensors: matched.tensors, isForeign };
 }
 

@@ -116,6 +116,21 @@ it('re-identification re-ranks the gallery and excludes matches from the camera 
   expect(scores.conventions).toMatchObject({ reRanking: expect.stringContaining('k1 2, k2 1, λ 0.3') as string });
 });
 
+it('draws the gallery of a single shot if the data has no cameras', async () => {
+  tensorflowEngine(testRuntime());
+  const dataset = setOf([undefined, undefined, undefined, undefined]);
+  const embedded = { embeddings_ND: Float32Array.of(1, 0, 0, 1, 1, 0.1, 0.1, 1), items_N: Int32Array.of(0, 1, 2, 3) };
+  const { score } = protocolOf({ ...NO_OPTIONS, protocol: 're-identification', singleShot: true })(dataset);
+  const scores = await score({
+    ...embedded,
+    dimension: 2,
+    dataset,
+    embed: () => Promise.resolve(embedded),
+    model: 'm',
+  });
+  expect(scores).toMatchObject({ numValidQueries: 2, cmc: { 1: 1 } });
+});
+
 describe('mirror images', () => {
   it('reverse the pixels of every row', () => {
     // 2 × 2 pixels of 3 channels.

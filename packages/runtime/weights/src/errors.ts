@@ -118,9 +118,12 @@ function mismatchRemedy(network: string, { unexpected }: WeightDifferences): str
   if (unexpected.some((name) => /\bprobe\.weight$/.test(name))) {
     return 'the file has a linear layer after its backbone, so pass --set=model.whitening=true to fine-tune it, or --set=model.linearProbe=true';
   }
+  if (unexpected.some((name) => /\bpool(_layer)?\.p$/.test(name)) && unexpected.length === 1) {
+    return 'the file has a learned pooling, so pass --set=model.pooling=gem-learned';
+  }
   return network.startsWith('vit-')
     ? 'set size, patchSize, pretrainedImageSize, layerScale and registers under model.vit to those of the model in the file'
-    : 'choose the recipe of the network in the file, or another naming scheme';
+    : 'choose the recipe of the network in the file or another naming scheme, or export the network as ONNX';
 }
 
 function describe({ missing, unexpected, shapes }: WeightDifferences): string {

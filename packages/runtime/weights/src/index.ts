@@ -1,6 +1,7 @@
 export { decodeOnnxGraph, decodeOnnxTensor } from '@circlet/onnx/format';
+export { type CodeBase, codeBaseOf } from './code-bases.ts';
 export { describeMatch } from './describe-match.ts';
-export { WeightsError, WeightsMismatchError } from './errors.ts';
+export { listOf, WeightsError, WeightsMismatchError } from './errors.ts';
 export { exportNetwork } from './export-network.ts';
 export { matchWeights } from './match-weights.ts';
 export { usualNames, WEIGHT_NAMES, type WeightNames } from './name-maps.ts';
@@ -9,4 +10,5 @@ export { type OnnxModel, readOnnxModel } from './onnx/read-model.ts';
 export { stateDictProblem } from './onnx/backbone-weights.ts';
 export { isOnnxBackbone, onnxBackbone, packBackbone } from './onnx/stored-backbone.ts';
 export { readWeights, type WeightsFile } from './read-weights.ts';
+export { droppedTensors, inventedTensors } from './same-model.ts';
 export { writeStateDict, writeWeights } from './write-weights.ts';

@@ -6,7 +6,7 @@ import { torchShape } from './layout.ts';
 const WRAPPERS = /(?<=^|\.)(module|_orig_mod|_fsdp_wrapped_module|_checkpoint_wrapped_module)\./g;
 
 /** A second copy of the network: an EMA, or the key encoder of MoCo. It is taken only if no other copy fits. */
-const SECOND_COPY = /(^|[._])(ema|momentum|teacher|swa|k)([._]|$)/;
+export const SECOND_COPY: RegExp = /(^|[._])(ema|momentum|teacher|swa|k)([._]|$)/;
 
 /** This bounds the search of an untrusted file: the first layers tried, their names' depth, and the prefixes. */
 const MAX_PREFIXES = 16;

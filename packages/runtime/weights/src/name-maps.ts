@@ -112,6 +112,7 @@ const FAST_REID_NECK = 'heads.bottleneck.0.';
 /** A fast-reid model has `backbone`, `heads`, and the constants of its image normalization. */
 const fastReid: NameMap = {
   ...identity,
+  isOptional: (name) => name === 'pool.p',
   toCirclet(name) {
     if (COUNTER.test(name) || /^(pixel_mean|pixel_std|heads\.(weight|classifier\.|cls_layer\.))/.test(name))
       return null;

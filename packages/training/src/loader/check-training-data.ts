@@ -1,5 +1,6 @@
 import { CircletError } from '@circlet/common';
 import { classSizes, countPaired, type DatasetSplit, type ImageDataset, type PlannedSampler } from '@circlet/data';
+import { queryCoverage } from '@circlet/data/internal';
 import { isPairLevel, memoryOf, type Recipe } from '@circlet/recipe';
 import { type DataProblem, TrainingDataError } from '../errors.ts';
 
@@ -31,7 +32,7 @@ export function checkTrainingData(
   split: DatasetSplit,
   createSampler: () => PlannedSampler,
 ): CheckedData {
-  const evaluationIssue = split.unseen === null ? null : evaluationProblem(split.unseen);
+  const evaluationIssue = split.unseen && (evaluationProblem(split.unseen) ?? queryCoverage(split.unseen).problem);
   const warnings = evaluationIssue === null ? [] : [`the run will not be evaluated: ${evaluationIssue}`];
   const problems = batchProblems(recipe, split);
   if (problems.length > 0) throw new TrainingDataError(problems, warnings);
@@ -140,34 +141,9 @@ function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, 
   return numWithPositive / (MAX_SAMPLED_STEPS * globalBatch);
 }
 
-/** Returns why these held-out images give no meaningful metric, or null if they do. */
+/** Returns why these held-out images give no metric at all, or null if they do. */
 export function evaluationProblem(heldOut: ImageDataset): string | null {
-  const { name, classes, items } = heldOut;
-  if (classes.length < 2) return `${name} has one class, on which every model scores 100%. Add classes`;
-  const galleryCameras = new Map<number, Set<number | undefined>>();
-  const queries: { readonly classIndex: number; readonly sourceIndex?: number }[] = [];
-  let hasCameras = true;
-  items.forEach((item) => {
-    // In re-identification data, `sourceIndex` identifies the camera.
-    const { part, classIndex, sourceIndex } = item;
-    if (part !== 'query' && part !== 'gallery') return;
-    hasCameras &&= sourceIndex !== undefined;
-    if (part === 'query') queries.push(item);
-    else galleryCameras.set(classIndex, new Set(galleryCameras.get(classIndex)).add(sourceIndex));
-  });
-  // Without a predefined query split, every image is a query against all others.
-  if (queries.length === 0) {
-    if (countPaired(classSizes(heldOut)) > 0) return null;
-    return `every class of ${name} has one image, so no query has a match. Add a second image to these classes`;
-  }
-  if (!queries.some(({ classIndex }) => galleryCameras.has(classIndex))) {
-    return `no query of ${name} has its class in the gallery. Give a class the same name in both`;
-  }
-  const hasOtherCamera = ({ classIndex, sourceIndex }: (typeof queries)[number]): boolean =>
-    [...(galleryCameras.get(classIndex) ?? [])].some((camera) => camera !== sourceIndex);
-  if (!hasCameras || queries.some(hasOtherCamera)) return null;
-  return (
-    `every match of a query in ${name} is from the query's own camera, and the re-ID protocol ignores those. ` +
-    'Give the queries another camera number than the gallery'
-  );
+  if (heldOut.classes.length < 2) return `${heldOut.name} has one class, on which every model scores 100%. Add classes`;
+  const { numCovered, problem } = queryCoverage(heldOut);
+  return numCovered === 0 ? problem : null;
 }

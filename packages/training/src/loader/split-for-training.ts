@@ -14,6 +14,7 @@ import {
   TooFewClassesError,
   withQuarterTurns,
 } from '@circlet/data';
+import { queryCoverage } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { needsValidationImages, runLengthWarnings } from '@circlet/recipe/internal';
 import { TrainingDataError } from '../errors.ts';
@@ -61,8 +62,10 @@ export function splitForTraining(
   // A sampler cuts only equal micro-batches. `rankBatches` cuts any others from the whole batch.
   const plan = samplerPlan(recipe, global % numMicroBatches === 0 ? global / numMicroBatches : global, weights);
   const checked = checkTrainingData(recipe, split, () => createSampler(split.train, plan));
+  const validationProblem = validation && queryCoverage(validation).problem;
   const warnings = [
     ...checked.warnings,
+    ...(validationProblem === null ? [] : [`no validation will choose the model: ${validationProblem}`]),
     ...runLengthWarnings(recipe, checked.sampler.stepsPerEpoch, validation !== null || checked.split.unseen !== null),
     ...sharedNameWarnings([dataset, ...more]),
     ...(validation === null ? unusedValidationWarnings(recipe, mainSplit.unseen !== null) : []),

@@ -151,7 +151,7 @@ export async function openTrainingData(
   const caches = featureCaches();
   let content: string | undefined;
   const evaluated = evaluationImages(recipe, decoders, caches, (key, numImages, build) => {
-    const entry = { format: 'copies-1', key: [key, split.train.fingerprint, content, recipe.seed], build };
+    const entry = { format: 'copies-2', key: [key, split.train.fingerprint, content, recipe.seed], build };
     return cache?.get({ ...entry, isWorthKeeping: () => isLarge(numImages) }) ?? build();
   });
   let stepOffset = 0;

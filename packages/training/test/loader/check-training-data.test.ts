@@ -59,6 +59,7 @@ describe('before the first step', () => {
     ['gallery', market(2, 5)],
     ['one image', classesOf(2, 1, 2, 1)],
     ['one class', classesOf(2, 2, 2)],
+    ['3 of the 5 queries', classesOf(2, 2, 2, 1, 2, 1, 2, 1)],
   ])('an evaluation that cannot be computed is dropped with a warning: %s', async (cause, files) => {
     expect(await check(files)).toEqual({ warnings: [naming(cause)], isEvaluated: false });
   });

@@ -2,7 +2,15 @@ import { checkpointName } from '@circlet/checkpoint';
 import { commandLine, duration, quotedPath, type Style } from '@circlet/common';
 import { counted, formatScore, formatSpeed } from '@circlet/common/format';
 import { thresholdLines, UNFIT_ADVICE } from '@circlet/common/threshold';
-import { COPIES, hasTrainedClasses, REFUSED_FILE, SAMPLE, SELECTION, TRAINED_CLASSES } from '@circlet/protocol';
+import {
+  COPIES,
+  hasTrainedClasses,
+  LEFT_OUT,
+  REFUSED_FILE,
+  SAMPLE,
+  SELECTION,
+  TRAINED_CLASSES,
+} from '@circlet/protocol';
 import { resumeLine } from '../membership/describe.ts';
 import { describeDevices } from '../run-folder/worker-devices.ts';
 import { behindBaselines } from './behind-baselines.ts';
@@ -90,8 +98,8 @@ function scoreLines(report: Report, style: Style): string[] {
   if (trained !== null) lines.push(row('  trained', metricCells(columns, trained, margins?.trained)));
   if (pretrained !== null) lines.push(row('  pretrained', metricCells(columns, pretrained, margins?.pretrained)));
   if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(columns, rawPixels, margins?.rawPixels)));
-  // These footnotes cover class overlap, confidence intervals, subsampling, duplicates and the choice of the model.
-  for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
+  // These footnotes cover class overlap, missing queries, confidence intervals, subsampling, duplicates and the choice of the model.
+  for (const name of [TRAINED_CLASSES, LEFT_OUT, 'margins', SAMPLE, COPIES, SELECTION]) {
     const note = report.conventions.find((line) => line.startsWith(`${name}: `));
     if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
   }

@@ -17,6 +17,9 @@ const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
   bounding_box_test: 'gallery',
 };
 
+/** fast-reid and torchreid expect the further gallery images of Market-1501+500k in this folder. */
+const DISTRACTOR_FOLDER = 'images';
+
 /**
  * Opens Market-1501, DukeMTMC-reID or another re-ID data set in their layout: the folders `bounding_box_train`, `query`
  * and `bounding_box_test`, with person and camera in each file name. Class names are like `train/0002` and `test/0001`,
@@ -25,7 +28,7 @@ const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
  *
  * @throws FormatError for a missing folder or a name outside the scheme; DataUnreadableError, OutsideLinkError
  */
-export function openMarket(path: string, options: LinkOptions & ReaderOptions): ImageDataset {
+export function openMarket(path: string, options: LinkOptions & ReaderOptions, addsDistractors = false): ImageDataset {
   const { readerVersion = READER_VERSION } = options;
   const data = dataFolder(path, options);
   const name = basename(data.path);
@@ -33,7 +36,8 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
   let numJunk = 0;
   const skipLog = new SkipLog();
   const trainingPersons = new Set<number>();
-  for (const [folder, part] of Object.entries(MARKET_FOLDERS)) {
+  const folders = addsDistractors ? { ...MARKET_FOLDERS, [DISTRACTOR_FOLDER]: 'gallery' as const } : MARKET_FOLDERS;
+  for (const [folder, part] of Object.entries(folders)) {
     for (const fileName of filesOf(path, data.pathOf(folder), folder)) {
       const reason = reasonToSkip(fileName, readerVersion);
       if (reason !== null) {
@@ -57,6 +61,11 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
     }
   }
   const caveats = numJunk > 0 ? [`${name}: ${numJunk} junk images (person −1) are skipped`] : [];
+  if (!addsDistractors && data.has(DISTRACTOR_FOLDER)) {
+    caveats.push(
+      `${name}: the folder ${DISTRACTOR_FOLDER} is not used. To add it to the gallery, as in Market-1501+500k, evaluate with --kind=market1501-500k`,
+    );
+  }
   const hasDistractors = images.some(({ className }) => className === 'test/0000');
   const notes = hasDistractors ? [`${name}: one of the classes holds the gallery's distractors (person 0)`] : [];
   return listedDataset({ path, folder: data, images, notes, caveats, numIgnored: numJunk, skipLog });

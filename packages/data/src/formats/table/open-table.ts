@@ -10,7 +10,7 @@ import { checkCameraPattern, patternReader } from '../../core/name-labels.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
 import { parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
-import { unknownLabelTest } from '../../core/unknown-labels.ts';
+import { isDistractor, unknownLabelTest } from '../../core/unknown-labels.ts';
 import { forEachInTurns, reportShare } from '../../core/walk-progress.ts';
 import { NoImagesError } from '../../errors.ts';
 import { ImageList } from '../listed.ts';
@@ -68,9 +68,11 @@ export async function openTables(
   const { rows, hasSplitColumn, description, warnings } = contents;
 
   const isUnknown = unknownLabelTest(options);
+  const hasQueries =
+    rows.where((index) => rows.partAt(index) === 'query' && !isUnknown(rows.labelAt(index))).length > 0;
   const kept = rows.where((index) => {
     const label = rows.labelAt(index);
-    if (!isUnknown(label)) return true;
+    if (!isUnknown(label) || (hasQueries && isDistractor(label, rows.partAt(index), options))) return true;
     skipLog.add('unknownLabel', label);
     return false;
   });

@@ -155,7 +155,7 @@ export function isSettings(value: unknown): value is EmbeddingSettings {
     (precision === 'fp32' || precision === 'bf16' || precision === 'fp16') &&
     [ofModel['sha256'], ofModel['path']].every((text) => typeof text === 'string') &&
     [ofData['name'], ofData['path'], ofData['kind'], ofData['fingerprint']].every((text) => typeof text === 'string') &&
-    [undefined, 1, 2, 3, 4, 5].includes(ofData['readerVersion'] as number) &&
+    [undefined, 1, 2, 3, 4, 5, 6].includes(ofData['readerVersion'] as number) &&
     Object.values(fieldsOf(ofData['labels'])).every((text) => text === undefined || typeof text === 'string') &&
     isCount(ofData['images'])
   );

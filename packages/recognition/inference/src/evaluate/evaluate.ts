@@ -125,7 +125,12 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     prefetch: 0,
     maxBroken,
   });
-  const measurement = await embedAndScore({ ...plan, dataset: input }, { ...model, tensors, trainer }, loader, options);
+  const measurement = await embedAndScore(
+    { ...plan, dataset: { ...input, copyOf: plan.dataset.copyOf } },
+    { ...model, tensors, trainer },
+    loader,
+    options,
+  );
   return await report(measurement, plan, fullDataset, model, options);
 }
 
@@ -195,7 +200,8 @@ async function report(
   const { print } = options;
   const { curve, perClass: _perClass, cmcCurve: _cmcCurve, numBrokenElsewhere = 0, ...scores } = result;
   const embedding = EMBEDDING_CONVENTIONS[mirroringOf(options)];
-  const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
+  let copyRule = dataset.copyOf === undefined ? 'left out' : 'kept, because the queries and the gallery are given';
+  if (copies === null) copyRule = 'not looked for, and scored like other images';
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {

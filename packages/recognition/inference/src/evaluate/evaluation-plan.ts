@@ -9,6 +9,7 @@ import type { FoundModel } from '../open-model.ts';
 import { assertCalibratable } from './calibrate.ts';
 import { type DataSelection, selectImages } from './evaluation-data.ts';
 import type { HeldOutStatus } from './held-out-status.ts';
+import type { ScoredDataset } from './match-rules.ts';
 import type { Protocol, Scoring } from './scoring.ts';
 
 export interface PlanOptions extends DataSelection {
@@ -27,7 +28,7 @@ export interface PlanOptions extends DataSelection {
 
 export interface Plan {
   /** The part of the data that is evaluated. `notes` tell the user how it was chosen. */
-  readonly dataset: ImageDataset;
+  readonly dataset: ScoredDataset;
   readonly notes: readonly string[];
   readonly scoring: Scoring;
   /** The indices of the images to embed. */
@@ -78,7 +79,9 @@ export async function withoutCopies(plan: Plan, model: FoundModel, options: Plan
     status = { ...status, heldOut: false };
     checkSaveThreshold(model, scoring, { ...status, warning: 'the images are copies of training images' }, options);
   }
-  return { ...plan, items: plan.items.filter((item) => !distinct.leftOut.has(item)), copies: distinct.copies, status };
+  const { leftOut, copyOf, copies } = distinct;
+  const items = plan.items.filter((item) => !leftOut.has(item));
+  return { ...plan, dataset: { ...dataset, copyOf }, items, copies, status };
 }
 
 function checkSaveThreshold(model: FoundModel, scoring: Scoring, status: HeldOutStatus, options: PlanOptions): void {

@@ -1,9 +1,14 @@
-// A data set has one rule for what a query is and which matches count. Every score, curve, picture and threshold takes
-// it from this file. A row is a position among the embedded images, and an item is an image's index in the data set.
+// Applies a data set's protocol to embedded images. Every score, curve, picture and threshold takes its queries and
+// matches from this file. A row is a position among the embedded images, and an item is an image's index in the data set.
 import type { ImageDataset, Item } from '@circlet/data';
+import type { DistinctImages } from '@circlet/data/copies';
+import { ignoresOwnCamera } from '@circlet/data/internal';
 import type { RetrievalOptions } from '@circlet/evaluation';
 import { type Embedded, labelled } from '../embed/embed-items.ts';
 import { rowsAt } from '../embed/rows-at.ts';
+
+/** A data set, with the copies that were found among its given queries and gallery. */
+export type ScoredDataset = ImageDataset & Pick<DistinctImages, 'copyOf'>;
 
 export interface MatchRules {
   /** The rows of the queries and of the gallery. Without such splits, both are the same array of all rows. */
@@ -17,7 +22,7 @@ export interface MatchRules {
   readonly isSamePairValid: ((first: number, second: number) => boolean) | undefined;
 }
 
-export function matchRules(dataset: ImageDataset, items: Int32Array): MatchRules {
+export function matchRules(dataset: ScoredDataset, items: Int32Array): MatchRules {
   const images = Array.from(items, (item) => dataset.items.at(item) as Item);
   const rows = [...items.keys()];
   const ofQueryPart = rows.filter((row) => images[row]?.part === 'query');
@@ -26,20 +31,18 @@ export function matchRules(dataset: ImageDataset, items: Int32Array): MatchRules
   const gallery = hasQueries ? rows.filter((row) => images[row]?.part === 'gallery') : rows;
   const classOf = (row: number): number => (images[row] as Item).classIndex;
   const classes = new Set(queries.map(classOf));
-  const known = images.filter(({ sourceIndex }) => sourceIndex !== undefined);
-  const hasCameras = hasQueries ? known.length > 0 : isSeenAcrossCameras(known);
-  // An image without a camera shares it with no other.
-  const cameras = hasCameras ? Int32Array.from(images, ({ sourceIndex }, row) => sourceIndex ?? -1 - row) : null;
+  const cameras = camerasOf(dataset, items, images);
   const isValid = (first: number, second: number): boolean =>
     classes.has(classOf(first)) && (cameras === null || cameras[first] !== cameras[second]);
-  return { queries, gallery, classes, cameras, isSamePairValid: hasQueries || hasCameras ? isValid : undefined };
+  return { queries, gallery, classes, cameras, isSamePairValid: hasQueries || cameras !== null ? isValid : undefined };
 }
 
-/** Without queries, cameras matter if they rule out some matches but not all. The emoji's vendors rule out none. */
-function isSeenAcrossCameras(images: readonly Item[]): boolean {
-  const numClasses = new Set(images.map(({ classIndex }) => classIndex)).size;
-  const numViews = new Set(images.map(({ classIndex, sourceIndex }) => `${classIndex} ${sourceIndex}`)).size;
-  return numClasses < numViews && numViews < images.length;
+function camerasOf(dataset: ScoredDataset, items: Int32Array, images: readonly Item[]): Int32Array | null {
+  // An image without a camera shares it with no other.
+  if (ignoresOwnCamera(dataset)) return Int32Array.from(images, ({ sourceIndex }, row) => sourceIndex ?? -1 - row);
+  // A query would find its own copy first. Both are from one camera, even if the data names none.
+  const { copyOf } = dataset;
+  return copyOf === undefined || copyOf.size === 0 ? null : items.map((item) => copyOf.get(item) ?? item);
 }
 
 /** Arranges embeddings as the retrieval metrics take them. */

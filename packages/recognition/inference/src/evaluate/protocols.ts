@@ -2,6 +2,7 @@ import { readable, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import {
   type CameraEmbeddings,
+  evaluateDrawnGallery,
   evaluateReIdentification,
   evaluateVerification,
   type ReIdentificationScores,
@@ -14,7 +15,7 @@ import { embeddedRows, matchRules } from './match-rules.ts';
 import { measuredItems } from './measured-items.ts';
 import { builtInPairs, pairsProtocol } from './pairs.ts';
 import type { DistractorShare } from './protocol-flags.ts';
-import { scoreUnseen } from './score-held-out.ts';
+import { scoreRetrieval } from './score-held-out.ts';
 import type { Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
 import { identificationProtocol, templatesProtocol } from './templates-protocol.ts';
@@ -41,7 +42,7 @@ export interface ProtocolOptions {
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
   retrieval: ({ ks = [] }) =>
     onAllImages(async (input) => ({
-      ...(await scoreUnseen(input.dataset, input, input.dimension, { ks, onShare: input.onShare })),
+      ...(await scoreRetrieval(input.dataset, input, input.dimension, { ks, onShare: input.onShare })),
     })),
   // Verification has no options. It scores the data set's own list of pairs, or else all pairs of its images.
   verification: () => (dataset) =>
@@ -131,6 +132,10 @@ async function reIdentification(
   { ks, reRanking, singleShot }: ProtocolOptions,
 ): Promise<Printable<ReIdentificationScores>> {
   const { queries, gallery } = matchRules(input.dataset, input.items_N);
+  const hasCameras = input.items_N.every((item) => input.dataset.items.at(item)?.sourceIndex !== undefined);
+  if (singleShot && !hasCameras && queries === gallery && reRanking === undefined) {
+    return { ...(await evaluateDrawnGallery({ ...metricInput(input), ...(ks !== undefined && { ks }) })) };
+  }
   const withCameras = (rows: readonly number[]): CameraEmbeddings => {
     const embedded = embeddedRows(input, input.dimension, rows);
     return { ...metricInput(input, embedded), cameras: requireCameras(input.dataset, embedded) };
@@ -159,6 +164,6 @@ function requireCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Arra
   if (withoutCamera === undefined) return items_N.map((item) => dataset.items.at(item)?.sourceIndex as number);
   throw new WorkerUsageError(
     `re-identification needs the camera of every image, ${dataset.items.at(withoutCamera)?.id} has none; ` +
-      `extract it from the file names with --camera-pattern, for example _c(\\d) for Market-1501`,
+      `extract it from the file names with --camera-pattern, for example _c(\\d) for Market-1501. To score data without cameras, leave out --protocol`,
   );
 }

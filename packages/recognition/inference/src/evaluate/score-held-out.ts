@@ -1,9 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { ImageDataset } from '@circlet/data';
 import type { DistinctImages } from '@circlet/data/copies';
-import { evaluateRetrieval, type RetrievalOptions, type RetrievalScores } from '@circlet/evaluation';
+import { queryCoverage } from '@circlet/data/internal';
+import {
+  evaluateRetrieval,
+  EvaluationInputError,
+  type RetrievalOptions,
+  type RetrievalScores,
+} from '@circlet/evaluation';
 import type { Embedded } from '../embed/embed-items.ts';
-import { embeddedRows, retrievalInput } from './match-rules.ts';
+import { embeddedRows, retrievalInput, type ScoredDataset } from './match-rules.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /** Drops the rows of the copies, which must not be scored. */
@@ -15,9 +20,22 @@ export function withoutCopies(embedded: Embedded, { leftOut }: DistinctImages): 
     : embeddedRows(embedded, embeddings_ND.length / items_N.length, rows);
 }
 
+/** Computes the scores by which a run chooses or reports its model. @throws EvaluationError if they miss most queries */
+export async function scoreUnseen(...args: Parameters<typeof scoreRetrieval>): Promise<RetrievalScores> {
+  const [dataset, { items_N }] = args;
+  const { problem } = queryCoverage(dataset, items_N);
+  if (problem !== null) throw new EvaluationInputError(problem);
+  const scores = await scoreRetrieval(...args);
+  // The labels do not show the queries whose only match is their own copy.
+  if (dataset.copyOf === undefined || scores.numLoneQueries <= scores.numQueries) return scores;
+  throw new EvaluationInputError(
+    `${scores.numLoneQueries} queries of ${dataset.name} have no match but their own copies. Add other images of their classes to the gallery`,
+  );
+}
+
 /** Computes the retrieval metrics of held-out images, by their data set's match rules. */
-export async function scoreUnseen(
-  dataset: ImageDataset,
+export async function scoreRetrieval(
+  dataset: ScoredDataset,
   embedded: Embedded,
   dimension: number,
   options: Pick<RetrievalOptions, 'ks' | 'onShare'> = {},

@@ -10,6 +10,7 @@ type Margins = Readonly<Record<string, number>>;
 const CONVENTION_TITLES: Readonly<Record<string, string>> = {
   loneQueries: 'queries without a match',
   skippedQueries: 'queries without a match',
+  leftOut: 'left out',
   map: 'mAP',
   mapAtR: 'mAP@R',
   cmc: 'CMC',

@@ -1,9 +1,11 @@
 import { dirname } from 'node:path';
 import { evaluatedParts, type ImageDataset, splitDataset } from '@circlet/data';
-import { distinctImages } from '@circlet/data/copies';
+import { type DistinctImages, distinctImages } from '@circlet/data/copies';
+import { queryCoverage } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { MAX_SEARCHED_IMAGES, reportedSplit } from '@circlet/training/loader';
 import { selectImages } from '../evaluate/evaluation-data.ts';
+import type { ScoredDataset } from '../evaluate/match-rules.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import type { FoundModel } from '../open-model.ts';
 import { type KeptEmbeddings, MAX_PLOTTED_IMAGES, readKeptEmbeddings } from './kept-embeddings.ts';
@@ -18,7 +20,7 @@ const FRACTION_OF_TRAINING = 1 / 8;
 const MIN_IMAGES_IF_SHORT = 512;
 
 interface HeldOutSample {
-  readonly dataset: ImageDataset;
+  readonly dataset: ScoredDataset;
   /** The indices in `dataset` of the images that were sampled from `numHeldOut`. */
   readonly items: Int32Array;
   readonly numHeldOut: number;
@@ -36,15 +38,19 @@ export async function sampleHeldOut(
   const { data } = model.recipe;
   const reported = reportedSplit(model.recipe);
   const { train, unseen } = splitDataset(fullDataset, data, reported);
-  if (unseen === null) return null;
+  if (unseen === null || queryCoverage(unseen).problem !== null) return null;
   const maxImages = imageLimit(model.recipe, train.items.length);
   if (isAfterRun) {
     const heldOut = measuredItems(unseen);
     const cached = await readKeptEmbeddings(dirname(model.path));
-    // The run's final evaluation has removed the duplicates already.
-    const distinct = cached === null ? await withoutDuplicates(unseen, heldOut, [train]) : cachedItems(cached, heldOut);
+    // The run's final evaluation has removed the duplicates already, unless the queries are given.
+    const isSearched = cached === null || evaluatedParts(unseen, reported).includes('query');
+    const { leftOut, copyOf } = isSearched
+      ? await findDuplicates(unseen, cached === null ? [train] : [])
+      : NO_DUPLICATES;
+    const distinct = cached === null ? heldOut.filter((item) => !leftOut.has(item)) : cachedItems(cached, heldOut);
     const items = itemsOfWholeClasses(unseen, distinct, maxImages);
-    return { dataset: unseen, items, numHeldOut: heldOut.length, warnings: [], cached };
+    return { dataset: { ...unseen, copyOf }, items, numHeldOut: heldOut.length, warnings: [], cached };
   }
 
   // The data may have changed since the run, so `selectImages` checks it against the model's list of trained classes.
@@ -54,9 +60,10 @@ export async function sampleHeldOut(
   const heldOut = measuredItems(dataset);
   const { warning } = await selected.statusOf(heldOut);
   const warnings = warning === null ? [] : [`trainedClasses: ${warning}`];
-  const distinct = await withoutDuplicates(dataset, heldOut, await selected.trainedImages());
+  const { leftOut, copyOf } = await findDuplicates(dataset, await selected.trainedImages());
+  const distinct = heldOut.filter((item) => !leftOut.has(item));
   const items = itemsOfWholeClasses(dataset, distinct, maxImages);
-  return { dataset, items, numHeldOut: heldOut.length, warnings, cached: null };
+  return { dataset: { ...dataset, copyOf }, items, numHeldOut: heldOut.length, warnings, cached: null };
 }
 
 function imageLimit({ model, epochs }: Recipe, numTrainingImages: number): number {
@@ -68,13 +75,12 @@ function imageLimit({ model, epochs }: Recipe, numTrainingImages: number): numbe
   return Math.min(MAX_PLOTTED_IMAGES, limitByPixels, limitByTime);
 }
 
-async function withoutDuplicates(
-  dataset: ImageDataset,
-  items: Int32Array,
-  trained: readonly ImageDataset[],
-): Promise<Int32Array> {
-  const { leftOut } = await distinctImages(dataset, { trained, maxTrained: MAX_SEARCHED_IMAGES });
-  return items.filter((item) => !leftOut.has(item));
+type Duplicates = Pick<DistinctImages, 'leftOut' | 'copyOf'>;
+
+const NO_DUPLICATES: Duplicates = { leftOut: new Set() };
+
+function findDuplicates(dataset: ImageDataset, trained: readonly ImageDataset[]): Promise<Duplicates> {
+  return distinctImages(dataset, { trained, maxTrained: MAX_SEARCHED_IMAGES });
 }
 
 function cachedItems(cached: KeptEmbeddings, items: Int32Array): Int32Array {

@@ -69,7 +69,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     limitFlag: null,
   });
   const sample = await sampleHeldOut(fullDataset, model, isAfterRun);
-  if (sample === null) return print('The run trains on all classes, so its report has no plots of held-out images.');
+  if (sample === null) return print('The run has no held-out images to score, so its report has no plots of them.');
   const { dataset, items, numHeldOut, warnings, cached } = sample;
   const shape = shapeOf(recipe);
   const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, engineOptions), items });

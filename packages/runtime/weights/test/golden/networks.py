@@ -22,10 +22,18 @@ class FastReidResNet50(ReIdResNet50):
         return self.bottleneck(features), features
 
 
+class StrongBaselineResNet50(ReIdResNet50):
+    def forward(self, x):
+        x = nn.functional.max_pool2d(self.bn1(self.conv1(x)), 3, 2, 1)
+        features = self.layer4(self.layer3(self.layer2(self.layer1(x)))).mean((2, 3))
+        return self.bottleneck(features), features
+
+
 networks = {
     'insightface': IResNet([2, 2, 2, 2], 4, SHAPE, 16, 2),
     'torchvision': ReIdResNet50(4, SHAPE, 2, 'average', None, False),
     'fast-reid': FastReidResNet50(4, SHAPE, 1, 'average', None, True),
+    'reid-strong-baseline': StrongBaselineResNet50(4, SHAPE, 1, 'average', None, True),
 }
 embeddings = {}
 for name, network in networks.items():
