@@ -65,7 +65,7 @@ it.each([
   ['kept-of-export', 'exported', [], THRESHOLD],
   ['kept-of-onnx', 'exported.onnx', [], THRESHOLD],
   ['other-preprocessing', 'exported', ['data.resize.cropFraction=0.5'], null],
-  ['new-layer', 'trunk', ['model.embeddingDimension=16'], null],
+  ['new-neck', 'trunk', [], null],
 ])('imports a threshold only with the embeddings that it was calibrated on: %s', async (out, weights, set, kept) => {
   await importAs(out, weights, set);
   expect(readModelThreshold(at(out, 'model.safetensors'))).toEqual(kept);
