@@ -19,7 +19,7 @@ async function measureVit(overrides: Overrides): Promise<{ launches: number; pea
   return result;
 }
 
-it("compiles a ViT by default, and so launches less than half the kernels, in less memory", async () => {
+it('compiles a ViT by default, and so launches less than half the kernels, in less memory', async () => {
   const [unfused, fused] = [await measureVit({ xla: false }), await measureVit({})];
   expect(fused.launches).toBeLessThan(unfused.launches / 2);
   expect(fused.peak).toBeLessThan(0.85 * unfused.peak);

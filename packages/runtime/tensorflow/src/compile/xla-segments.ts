@@ -5,7 +5,7 @@
 //     forward pass and the last layers' backward pass ─▶ further layers' backward pass ─▶ … ─▶ norms
 //                                    └▶ bucket 0's all-reduce            └▶ bucket 1's all-reduce
 //
-// Convolutions and matrix products keep the order in which they were traced. Any other op joins the first segment that needs
+// Convolutions, matrix products and sums keep the order in which they were traced. Any other op joins the first segment that needs
 // it, where XLA can fuse it with its readers. So a segment never waits for a collective op that was traced after it ends.
 import type { Pointer } from '../c-api/declarations.ts';
 import type { FunctionBody } from './add-function.ts';
@@ -18,6 +18,9 @@ const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape', 'ReadVariable
 
 /** XLA fuses these ops into their readers, but would copy a result that leaves a segment. */
 const SLICES: ReadonlySet<string> = new Set(['Slice', 'SplitV']);
+
+/** A sum, such as a bias's gradient, frees a large input. Put off until it is needed, it would keep that input for the whole step. */
+const ORDERED_OPS: ReadonlySet<string> = new Set([...PRODUCT_OPS, 'Sum', 'BiasAddGrad']);
 
 const VARIABLE_READS: ReadonlySet<string> = new Set(['ReadVariableOp', 'ResourceGather']);
 
@@ -43,8 +46,8 @@ class Division {
   readonly #constants = new Set<Pointer>();
   readonly #inSegments = new Set<Pointer>();
   readonly #outside = new Set<Pointer>();
-  /** The compiled products that are in no segment yet, the last one first. */
-  readonly #products: RecordedOp[];
+  /** The compiled products and sums that are in no segment yet, the last one first. */
+  readonly #ordered: RecordedOp[];
 
   constructor(body: FunctionBody, isCompiled: (op: RecordedOp) => boolean) {
     const ops = neededOps(body);
@@ -55,7 +58,7 @@ class Division {
       if (callKindOf(op) === undefined && dependenciesOf(op).every((operation) => this.#constants.has(operation)))
         this.#constants.add(op.operation);
     }
-    this.#products = ops.filter((op) => PRODUCT_OPS.has(op.type) && this.#isCompiled(op)).reverse();
+    this.#ordered = ops.filter((op) => ORDERED_OPS.has(op.type) && this.#isCompiled(op)).reverse();
     for (const op of ops.filter(({ type }) => type === 'Placeholder')) this.#addOutside(op);
   }
 
@@ -86,7 +89,7 @@ class Division {
     this.#addOutside(op);
   }
 
-  /** Makes the results of some ops available outside XLA. If that takes a segment, it has all products up to a time. */
+  /** Makes the results of some ops available outside XLA. If that takes a segment, it has all ordered ops up to a time. */
   provide(read: readonly Pointer[], time: number): void {
     const repeated = this.#collect(read, (op) => !this.#outside.has(op.operation) && this.#isFreeOutside(op));
     const roots = [...read, ...repeated.flatMap(dependenciesOf)].filter((operation) => {
@@ -94,8 +97,8 @@ class Division {
       return this.#isCompiled(op) && !this.#isFreeOutside(op) && !this.#inSegments.has(operation);
     });
     if (roots.length > 0) {
-      while (this.#products.length > 0 && this.#positionOf(this.#products.at(-1) as RecordedOp) <= time)
-        roots.push((this.#products.pop() as RecordedOp).operation);
+      while (this.#ordered.length > 0 && this.#positionOf(this.#ordered.at(-1) as RecordedOp) <= time)
+        roots.push((this.#ordered.pop() as RecordedOp).operation);
       const isMissing = (op: RecordedOp): boolean =>
         this.#isCompiled(op) && (this.#isRepeated(op) || !this.#inSegments.has(op.operation));
       const segment = this.#collect(roots, isMissing);
