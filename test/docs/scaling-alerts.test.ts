@@ -12,15 +12,17 @@ const details = readFileSync(join(root, 'tools/bench/src/scale/README.md'), 'utf
 const rowsIn = (text: string) => (/(^\|.*\n)+/m.exec(text)?.[0] ?? '').trim().split('\n').slice(2);
 const cellsOf = (row: string) => row.split('|').slice(1).map(Number) as [number, number, number, number];
 
-/** Each run has a number of workers, and the share of a step that it waits for the network on the guide's slower GPU. */
-const PREDICTED = rowsIn(guide).map(
-  (row) => [cellsOf(row)[0], 1 - Number(/\((0\.\d+)\) *\|$/.exec(row)?.[1])] as const,
+/** Each run has a number of workers, the share of a step that it waits for the network, and its GPU's time in ms. */
+const PREDICTED = rowsIn(guide).flatMap((row) =>
+  [...row.matchAll(/\((0\.\d+)\)/g)].map(
+    ([, efficiency], column) => [cellsOf(row)[0], 1 - Number(efficiency), 37 * (column + 1)] as const,
+  ),
 );
 const LIMITS = [
   [2, 0.25],
-  [8, 0.3],
-  [16, 0.4],
-  [64, 0.6],
+  [8, 0.375],
+  [16, 0.5],
+  [64, 0.75],
   [512, 0.75],
 ] as const;
 const trafficRows = rowsIn(details.slice(details.indexOf('## Counted network traffic'))).map(cellsOf);
@@ -39,10 +41,10 @@ const SLOW_LINK = [
   [128, 353],
 ] as const;
 const RUNS = [
-  ...PREDICTED.map(([workers, share]) => ({
+  ...PREDICTED.map(([workers, share, ms]) => ({
     workers,
     share,
-    backlog: loadOf(workers, 100, 74 / (1 - share)),
+    backlog: loadOf(workers, 100, ms / (1 - share)),
     isSlow: false,
   })),
   ...SLOW_LINK.map(([workers, ms]) => ({
@@ -58,8 +60,8 @@ const RUNS = [
   ]),
 ];
 
-it('the log warns of a slow link, and of no run that the scaling guide predicts for a step of 74 ms', () => {
-  expect(PREDICTED.filter(([workers, share]) => workers > 1 && share > 0)).toHaveLength(3);
+it('the log warns of a slow link, and of no run that the scaling guide predicts', () => {
+  expect(PREDICTED.filter(([workers, share]) => workers > 1 && share > 0)).toHaveLength(6);
   const judged = RUNS.map(({ workers, share, backlog }) => {
     const detect = waitDetector('network');
     const round = { steps: 50, computing: 10 * (1 - share), images: 0, network: 10 * share, slowerWorker: 0 };

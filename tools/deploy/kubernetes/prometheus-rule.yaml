@@ -221,7 +221,7 @@ spec:
         - alert: CircletNetworkTooSlow
           expr: |
             circlet:step_time_share{part="network"}
-              > on (run, instance) group_left () clamp(log2(max by (run, instance) (max_over_time(circlet_workers[3m]))) / 10, 0.25, 0.75)
+              > on (run, instance) group_left () clamp(log2(max by (run, instance) (max_over_time(circlet_workers[3m]))) / 8, 0.25, 0.75)
             or (circlet:step_time_share{part="network"} > 0.5 unless on (run, instance) max_over_time(circlet_workers[3m]))
             or (circlet:step_time_share{part="network"} > 0.25 and on (run, instance) avg_over_time(circlet_link_backlog_ratio[3m]) >= 0.4)
           for: 5m

@@ -236,7 +236,7 @@ tests:
   # One run waits for its network, and the other for its images, for half of each step.
   - interval: 1m
     input_series:
-      - { series: 'circlet_workers{run="link", instance="c"}', values: '16x10' }
+      - { series: 'circlet_workers{run="link", instance="c"}', values: '8x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="computing"}', values: '0+30x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="images"}', values: '0x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="network"}', values: '0+30x10' }

@@ -209,12 +209,12 @@ groups:
           summary: '{{ $labels.run }}: the workers wait for data for {{ $value | humanizePercentage }} of the time'
           action: Raise --decoders and give them free cores, use faster storage, or prepare the data.
           runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#training-is-slow{{ end }}'
-      # More workers wait longer even on a good network, so the limit is 30% for 8 workers, and rises by ten points with each
+      # More workers wait longer even on a good network, so the limit is 25% for 4 workers, and rises by an eighth with each
       # doubling. It is 50% if the number of workers is unknown, and 25% at any size if a link is saturated.
       - alert: CircletNetworkTooSlow
         expr: |
           circlet:step_time_share{part="network"}
-            > on (run, instance) group_left () clamp(log2(max by (run, instance) (max_over_time(circlet_workers[3m]))) / 10, 0.25, 0.75)
+            > on (run, instance) group_left () clamp(log2(max by (run, instance) (max_over_time(circlet_workers[3m]))) / 8, 0.25, 0.75)
           or (circlet:step_time_share{part="network"} > 0.5 unless on (run, instance) max_over_time(circlet_workers[3m]))
           or (circlet:step_time_share{part="network"} > 0.25 and on (run, instance) avg_over_time(circlet_link_backlog_ratio[3m]) >= 0.4)
         for: 5m

@@ -13,14 +13,14 @@ const CALM_SECONDS = 60;
 
 /**
  * Returns the share of the steps' time above which a wait is large. Collective ops take longer with more workers even on
- * a good network, so its limit rises by ten points with each doubling: it is 30% for 8 workers, and 60% for 64. A saturated
+ * a good network, so its limit rises by an eighth with each doubling: it is 25% for 4 workers, and 75% for 64. A saturated
  * link gets no such allowance. The alert `CircletNetworkTooSlow` has the same limits, and a test holds both to the
  * scaling guide's predictions.
  */
 function limitOf(wait: Wait, numWorkers: number, backlogShare: number): number {
   return wait === 'images' || backlogShare >= SATURATED_SHARE
     ? LARGE_SHARE
-    : Math.min(0.75, Math.max(LARGE_SHARE, Math.log2(numWorkers) / 10));
+    : Math.min(0.75, Math.max(LARGE_SHARE, Math.log2(numWorkers) / 8));
 }
 
 export interface WaitChange {
