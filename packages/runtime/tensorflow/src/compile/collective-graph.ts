@@ -1,6 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, numElements } from '../dtypes.ts';
-import type { Port } from '../engine.ts';
+import type { CollectiveRequest } from './collective-request.ts';
 import { DeviceCollectives } from './device-collectives.ts';
 import { boolAttribute, type Graph, type GraphNode, stringAttribute, typeAttribute } from './graph.ts';
 import { queueAttributes } from './host-queue.ts';
@@ -23,18 +23,6 @@ export interface CollectiveNode extends CollectiveRequest {
   readonly dequeue: Pointer;
   /** The longest path of ops from the graph's inputs to the sent tensors. Collective ops start in this order. */
   readonly depth: number;
-}
-
-export interface CollectiveRequest {
-  readonly name: string;
-  readonly kind: Port['kind'];
-  /** The communication stream: `bulk` for gradient buckets, or `urgent` for ops that must not wait behind them. */
-  readonly lane: Port['lane'];
-  /** The number of elements that each rank contributes to an all-gather, or receives from a reduce-scatter. */
-  readonly counts?: readonly number[];
-  readonly operation?: 'max';
-  /** Whether each float32 word that is sent holds two bfloat16 values. */
-  readonly bf16Pairs?: boolean;
 }
 
 /** Smaller tensors are sent concatenated, because each costs the host 15 µs, as much as copying 64 KiB twice. */

@@ -2,7 +2,7 @@ import type { Pointer } from '../c-api/declarations.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { ATTRIBUTE } from '../native-binding.ts';
 import { CUSTOM_CALL_TARGET, type NcclCall } from '../nccl/calls.ts';
-import type { CollectiveRequest } from './collective-graph.ts';
+import type { CollectiveRequest } from './collective-request.ts';
 import {
   boolAttribute,
   type Graph,

@@ -106,7 +106,11 @@ export class Communicator {
     this.#finish(this.#nccl.GroupEnd());
   }
 
-  #queue({ kind, lengths, counts = [], operation, bf16Pairs }: NcclCall, stream: Pointer, buffers: readonly Pointer[]) {
+  #queue(
+    { kind, lengths, counts = [], operation, bf16Pairs }: NcclCall,
+    stream: Pointer,
+    buffers: readonly Pointer[],
+  ): unknown[] {
     const nccl = this.#nccl;
     const [group] = this.#handle;
     const allReduce = (from: Pointer, to: Pointer, length: number, on: Pointer): unknown =>

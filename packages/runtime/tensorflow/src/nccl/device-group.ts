@@ -50,7 +50,9 @@ export class Nccl {
     });
     this.#thread.unref();
     // Node's exit first ends the thread, and then waits for the running programs, which would wait for the thread.
-    process.once('exit', (code) => runsOnDevice.size > 0 && cLibrary().func('void _exit(int)')(code));
+    process.once('exit', (code) => {
+      if (runsOnDevice.size > 0) cLibrary().func('void _exit(int)')(code);
+    });
   }
 
   /**
@@ -99,7 +101,7 @@ export class Nccl {
   async #leave(): Promise<void> {
     Atomics.store(this.#flags, ABORTED, 1);
     using _deadline = setTimeout(() => {
-      console.error(`NCCL has not aborted its ops within ${ABORT_TIMEOUT_MS / 1000} s, so this worker ends.`);
+      process.stderr.write(`NCCL has not aborted its ops within ${ABORT_TIMEOUT_MS / 1000} s, so this worker ends.\n`);
       // An exit would wait for the thread.
       process.kill(process.pid, 'SIGKILL');
     }, ABORT_TIMEOUT_MS);
