@@ -17,7 +17,13 @@ import { shardedHead } from './state/shard.ts';
 import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
 import { averageName, createVariables } from './state/variables.ts';
 import { Prefetcher } from './step/batch-feed.ts';
-import { type GradientStep, gradientStep, type Groups, type StepGradients } from './step/gradient-step.ts';
+import {
+  type GradientOptions,
+  type GradientStep,
+  gradientStep,
+  type Groups,
+  type StepGradients,
+} from './step/gradient-step.ts';
 import { disposeAll } from './step/host-arrays.ts';
 import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
 import { trainingModeEmbedder } from './step/training-mode-embedder.ts';
@@ -31,6 +37,8 @@ import type { HeldState, Trainer, TrainingBatch } from './trainer.ts';
  * run with PowerSGD sends `uncompressed` gradients until its start step. All other steps are `regular`.
  */
 type Phase = 'frozen' | 'uncompressed' | 'regular';
+
+type StepCalls = Pick<GradientOptions, 'signal' | 'commitFlags' | 'upcoming'>;
 
 /** A step whose gradients are computed, and which is not yet applied or discarded. */
 interface Pending extends PendingGradients {
@@ -117,6 +125,21 @@ export function createTrainer(options: TrainerOptions): Trainer {
     };
   };
 
+  const gradientsIn = async (phase: Phase, batches: readonly TrainingBatch[], calls: StepCalls): Promise<Pending> => {
+    const phasePlan = planOfPhase(plan, phase);
+    const compressionInputs =
+      phasePlan.compression === null ? {} : compression.inputs(phasePlan.compression, phasePlan.ranks.length);
+    const { run, flops } = gradientStepFor(phasePlan, phase);
+    // If fp16 gradients overflow, the step is repeated with half the loss scale.
+    for (let { scale } = scaling; ; scale /= 2) {
+      const stepOptions = { ...calls, step, lossScale: scale, compressionInputs, prefetcher };
+      const pending = { ...pendingOf(await run(batches, stepOptions), scale), flops };
+      // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
+      if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
+      disposeAll(pending.tensors);
+    }
+  };
+
   const head = plan.head?.sharded === true ? shardedHead(engine, sharded, plan.head, place) : undefined;
   return {
     get step() {
@@ -155,19 +178,11 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     async gradients(microBatches, signal, commitFlags, upcoming): Promise<Pending> {
       const batches = plan.model.stem === null ? microBatches : await withFeatures(microBatches);
-      const phase = phaseAt(plan, step, totalSteps);
-      const phasePlan = planOfPhase(plan, phase);
-      const compressionInputs =
-        phasePlan.compression === null ? {} : compression.inputs(phasePlan.compression, phasePlan.ranks.length);
-      const { run, flops } = gradientStepFor(phasePlan, phase);
-      // If fp16 gradients overflow, the step is repeated with half the loss scale.
-      for (let { scale } = scaling; ; scale /= 2) {
-        const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags, prefetcher, upcoming };
-        const pending = { ...pendingOf(await run(batches, stepOptions), scale), flops };
-        // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
-        if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
-        disposeAll(pending.tensors);
-      }
+      const thawStep = recipe.freezeBackbone.steps;
+      // Only at its start can a run turn XLA off or take a smaller memory plan, so it tries the whole backward pass then.
+      if (step === 0 && engine.usesGpu === true && thawStep > 0 && thawStep < totalSteps)
+        disposeAll((await gradientsIn(phaseAt(plan, thawStep, totalSteps), batches, { signal })).tensors);
+      return await gradientsIn(phaseAt(plan, step, totalSteps), batches, { signal, commitFlags, upcoming });
     },
     async apply(pending) {
       const { headRows, batch, lossScale, learningRate, gradientNorm, backboneNorm } = pending as Pending;

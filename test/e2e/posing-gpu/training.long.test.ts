@@ -113,3 +113,18 @@ it('keeps the rows of Partial FC through joins, leaves and a death', async () =>
   ];
   await walkChanges(own, { seed: 3, numChanges: 3, maxWorkers: 3, losses, flags, envOf });
 }, 900_000);
+
+it('turns XLA off at the start if it fails only in the backward pass that follows a frozen start', async () => {
+  // XLA refuses a filter's gradient whose stride over the batch is 2.
+  using broken = posingGpus(1, [
+    {
+      code: /for \(const (op\d*) of (segment\d*)\.ops\)\s*(copy\d*)\.addOp\(op\d*\);/,
+      replacement: `for (const $1 of $2.ops) $3.addOp($1.type !== "Conv2DBackpropFilter" ? $1 : { ...$1,
+        attributes: $1.attributes.map((each) => each.name === "strides" ? { ...each, value: [2, ...each.value.slice(1)] } : each) });`,
+    },
+  ]);
+  const flags = ['--set=freezeBackbone.steps=3', '--steps=5', '--device=gpu', '--run-dir=frozen'];
+  await using program = launch(place, [...FLAGS, ...flags], broken.env);
+  await succeeded(program);
+  expect(program.log.map(({ event }) => event)).toContain('xla turned off');
+});

@@ -49,7 +49,7 @@ export interface GradientStep {
   readonly run: (microBatches: readonly TrainingBatch[], options: GradientOptions) => Promise<StepGradients>;
 }
 
-interface GradientOptions {
+export interface GradientOptions {
   readonly step: number;
   /** The factor on the loss in fp16. The returned gradients are already divided by it. */
   readonly lossScale: number;

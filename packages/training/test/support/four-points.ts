@@ -88,7 +88,7 @@ export async function lossAndGradient(batch: FourPoints, numMicroBatches: number
       const variable = engine.createVariable('points', { shape: [4, 2], dtype: 'float32' }, batch.points);
       using store = programStore();
       const programs = stepPrograms(engine, plan, { parameters: { points: variable }, memory: {} });
-      const step = gradientStep(store, plan, programs, group);
+      const step = gradientStep(store, plan, programs, { group, devices: null });
       const shards = Array.from({ length: plan.localMicroBatches.count }, (_, i) =>
         shardOf(plan.localMicroBatches.first + i, 4 / numMicroBatches, batch),
       );
