@@ -187,3 +187,9 @@ it.each<[string, string[], RegExp]>([
   const recipe = recipeOf(name, undefined, set);
   expect(idleGpusWarning(recipe, recipe, { numWorkers: 8, numMicroBatches: 8 })).toMatch(advice);
 });
+
+it('does not call several GPUs without bf16 slower than one', () => {
+  const recipe = recipeOf('reid-r50', undefined, []);
+  const division = { numWorkers: 4, numMicroBatches: 4, hasSlowGpus: true };
+  expect(idleGpusWarning(recipe, recipe, division)).toContain('--workers=2');
+});

@@ -93,6 +93,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const setting = allAtOnceSetting(recipe);
   return [
     setting !== null && `turn off ${setting}, which runs all micro-batches at once`,
+    model.batchNorm === 'synchronised' && 'divide the batch among more GPUs with --workers',
     setting === null && size > 1 && `set batch.microBatchSize below the present micro-batch size of ${size}`,
     canCheckpoint && `set model.recompute to [${stages.join(',')}] for activation checkpointing`,
     'use a smaller model or image size, or a GPU with more free memory',

@@ -43,7 +43,12 @@ const GPUS_PER_NODE = 8;
 const CURED = 'The advice above ends this too.';
 
 /** A global batch is cut into `numMicroBatches` micro-batches, which are dealt out to the workers. */
-type Division = Readonly<Record<'numWorkers' | 'numMicroBatches', number>>;
+interface Division {
+  readonly numWorkers: number;
+  readonly numMicroBatches: number;
+  /** GPUs without bf16 are so slow that several of them pay even with SyncBatchNorm. */
+  readonly hasSlowGpus?: boolean;
+}
 
 /**
  * Returns the warnings about how the batch is divided. If the GPUs would idle, only that warning names a batch size, so that the
@@ -199,12 +204,12 @@ function enoughImages({ model }: Recipe, numNodes: number): number {
 export function idleGpusWarning(
   original: OriginalRecipe,
   recipe: Recipe,
-  { numWorkers: numGpus, numMicroBatches }: Division,
+  { numWorkers: numGpus, numMicroBatches, hasSlowGpus = false }: Division,
   numNodes: number = assumedNodes(numGpus),
 ): string | null {
   const { batch } = recipe;
   const enough = enoughImages(recipe, numNodes);
-  const slower = numGpus === 1 ? null : whyOneGpuIsFaster(recipe);
+  const slower = numGpus === 1 || hasSlowGpus ? null : whyOneGpuIsFaster(recipe);
   if (slower !== null) return `${numGpus} GPUs will be slower than one, because ${slower}. Use --workers=1.`;
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   const busiest = Math.ceil((Math.ceil(numMicroBatches / numGpus) * batch.global) / numMicroBatches);

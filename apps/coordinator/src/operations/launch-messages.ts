@@ -34,7 +34,9 @@ export async function printCheck(
   else if (launch.resume === null && existsSync(recipe.data.source))
     log('note', await lengthNote(recipe, options.numMicroBatches));
   if (recipe.validation.verification?.some(({ source }) => existsSync(source)) === true) await checkPairs(recipe);
-  for (const warning of await batchWarnings(original, recipe, options, numGpuNodes)) log('warn', `warning: ${warning}`);
+  const division = { ...options, hasSlowGpus: gpus.length > 0 && !hasNativeBf16(gpus) };
+  for (const warning of await batchWarnings(original, recipe, division, numGpuNodes))
+    log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
