@@ -44,10 +44,10 @@ export function codeBaseOf({ tensors, metadata, graph }: WeightsFile, backbone: 
     const usual = { ...RESNET, ...STRETCHED, 'data.resize.kernel': 'pil-bicubic', 'model.lastStride': 1 };
     return codeBase('fast-reid', { 'model.stemPool': 'ceil', ...learned }, usual);
   }
-  // A `base` with an `fc` is torchvision's own ResNet, which has the ReLU.
-  if (has(/^base\.conv1\.weight$/) && has(/^(bottleneck|classifier)\.weight$/) && !has(/^base\.fc\./)) {
-    const usual = { ...RESNET, ...STRETCHED, 'model.lastStride': 1 };
-    return codeBase('reid-strong-baseline', { 'model.stemPool': 'no-relu' }, usual);
+  // An `fc` in `base`, or a classifier with a bias, shows another program around torchvision's ResNet, which has the ReLU.
+  if (has(/^base\.conv1\.weight$/) && has(/^bottleneck\.weight$/) && !has(/^(base\.fc\.|classifier\.bias$)/)) {
+    const usual = { ...RESNET, ...STRETCHED, 'model.lastStride': 1, 'model.stemPool': 'no-relu' };
+    return codeBase('reid-strong-baseline', {}, usual);
   }
   if (has(/(^|\.)(bottleneck\.running_mean|pool\.p)$/)) return unknown;
   if (find(/(^|\.)(fc|classifier\.1)\.weight$/)?.shape[0] === NUM_IMAGENET_CLASSES) {

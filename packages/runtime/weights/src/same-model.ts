@@ -8,7 +8,7 @@ import type { WeightsFile } from './read-weights.ts';
 /** Self-supervised methods train with these modules, and embed without them. */
 const PRETRAINING_ONLY = /(^|\.)(projector|predictor|prototypes|queue|mask_token|pooler)(\.|$)/;
 /** A classifier, unless its tensors show more than that. */
-const CLASSIFIER = /(^|\.)(fc\.|heads\.weight$)/;
+const CLASSIFIER = /(^|\.)(fc\.|heads\.weight$|(arc|cos|margin|header)\w*\.(weight|kernel)$)/;
 
 /** Returns the network's tensors that the file lacks and that change its similarities. */
 export function inventedTensors({ initial }: MatchedWeights): string[] {

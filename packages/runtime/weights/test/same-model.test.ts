@@ -20,6 +20,11 @@ it.each<[string, Shapes, string | undefined]>([
     { 'base.conv1.weight': [], 'base.fc.weight': [9], 'bottleneck.weight': [] },
     undefined,
   ],
+  [
+    'a base with a plain classifier',
+    { 'base.conv1.weight': [], 'classifier.weight': [], 'classifier.bias': [] },
+    undefined,
+  ],
   ['torchreid', { 'conv1.weight': [], 'classifier.bias': [] }, 'torchreid'],
   ['a classifier of ImageNet', { 'fc.weight': [1000, 8] }, "ImageNet's ResNets"],
   ['one that was kept beside a BNNeck', { 'fc.weight': [1000, 8], 'bottleneck.running_mean': [] }, undefined],
@@ -37,6 +42,8 @@ it('takes the normalization that a file stores', () => {
 
 it.each<[string, Shapes, string[]]>([
   ['a classifier and its centres', { 'fc.weight': [7, 8], 'model.loss.centers': [7, 8], scale: [1] }, []],
+  ['a margin head', { 'arc.weight': [7, 8] }, []],
+  ['a transposed one', { 'header.kernel': [8, 9] }, []],
   ['a second copy and a projector', { 'ema.neck.weight': [8], 'projector.1.running_mean': [8] }, []],
   ['an unknown layer', { 'model.neck.weight': [4, 8] }, ['model.neck.weight']],
   ['a layer below the classifier', { 'fc.weight': [4, 8], 'arcface.weight': [7, 4] }, ['fc.weight']],
