@@ -33,7 +33,7 @@ export interface Calibrator {
   settle(): Promise<void>;
   /** Measures the scores now, and stores a given target. */
   recalibrate(target: number | undefined): Promise<Calibration>;
-  /** Abandons a measurement in the background. */
+  /** Abandons a measurement in the background, unless a query has had to do without it. */
   stop(): Promise<void>;
 }
 
@@ -95,6 +95,8 @@ class ScoreCache {
   /** The running measurement, which concurrent calls share. */
   #refreshing: Promise<Scores> | null = null;
   #estimate: Promise<Scores> | null = null;
+  /** Whether a query has used an estimate since the last measurement. */
+  #isOverdue = false;
 
   constructor(store: Store, model: IndexModel) {
     this.#store = store;
@@ -120,10 +122,13 @@ class ScoreCache {
 
   /** Returns the scores of a few probes, which concurrent calls share. */
   async estimate(state: StoreState): Promise<Scores> {
+    this.#isOverdue = true;
     const known = this.#estimate;
     const scores = (await known?.catch(() => null)) ?? null;
     if (this.#estimate === known && freshnessOf(scores, state) === 'unusable') {
-      this.#estimate = measureScores(this.#store, this.#model, FEW_PROBES).then((few) => ({ ...few, numTrained: 0 }));
+      // So few probes cannot tell a mistake from a look-alike.
+      const unknown = { numTrained: 0, suspects: [], numMisfiled: 0, numUnverified: 0 };
+      this.#estimate = measureScores(this.#store, this.#model, FEW_PROBES).then((few) => ({ ...few, ...unknown }));
     }
     return await (this.#estimate as Promise<Scores>);
   }
@@ -147,6 +152,7 @@ class ScoreCache {
     const trainedLabels = (await model.trainedLabels?.(probedItems)) ?? [];
     const measured = { ...found, numTrained: trainedLabels.length };
     this.#scores = measured;
+    this.#isOverdue = false;
     await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
       // The stored scores are only a cache, so a full or read-only disk matters only if a new target must be saved.
       if (newTarget !== null || !(error instanceof IndexError)) throw error;
@@ -155,7 +161,8 @@ class ScoreCache {
   }
 
   async stop(): Promise<void> {
-    this.#stopping.abort();
+    // A program that opens, queries and closes would otherwise never get more than the estimate.
+    if (!this.#isOverdue) this.#stopping.abort();
     await this.#refreshing?.catch(() => undefined);
   }
 }

@@ -96,6 +96,17 @@ it('answers while a calibration is under way, whether it is the first, a due or 
   expect(await addAndAsk(70, 150)).toMatchObject(estimated);
 });
 
+it('is calibrated for a program that opens, asks once and closes', async () => {
+  await using folder = await temporaryFolder();
+  const ask = async (items: ReturnType<typeof views>) => {
+    await using index = await openIndex(folder.path, { model: vectorModel(64) });
+    await index.addAll(items);
+    return (await index.identify(view(64, 0, 9, 0.1))).warnings;
+  };
+  expect(await ask(views(64, range(0, 150), 3))).toContainEqual(naming('estimated'));
+  expect(await ask([])).not.toContainEqual(naming('estimated'));
+});
+
 it('uses the bytes and vectors that a call was given, although their buffer is filled again', async () => {
   await using folder = await temporaryFolder();
   const model = pixelModel(8);
