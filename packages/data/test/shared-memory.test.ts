@@ -43,6 +43,12 @@ describe.skipIf(process.platform !== 'linux')('shared memory', () => {
     const others = [await slotOf('job', 'key', 2), await slotOf('job', 'other'), await slotOf('other', 'key')];
     expect(others.map((slot) => slot.get())).toEqual([null, null, null]);
   });
+
+  it('makes no large cache that the other workers could not find', async () => {
+    const run = new RunCache({ job: 'job', runDirectory: 'run' }, `${process.execPath}/no-folder`);
+    expect(await openHostCache(run, 'key', 2 ** 30)).toBeNull();
+    expect(closedLater(await openHostCache(run, 'key', 2 ** 26))).not.toBeNull();
+  });
 });
 
 describe('without room in shared memory', () => {

@@ -23,7 +23,7 @@ export interface DistinctImages {
   readonly copyOf?: ReadonlyMap<number, number> | undefined;
   /** This is null for a published benchmark, which is scored as its protocol says. */
   readonly copies: CopyCounts | null;
-  /** Whether copies of training images are scored, because the queries are given or too few other images are left. */
+  /** Whether so many images are copies of training images that too few others are left to score. */
   readonly hasTrainedImages: boolean;
   /** This says what was left out and what was not searched, without a final period. It is null if there is neither. */
   readonly note: string | null;
@@ -74,7 +74,7 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
     else if (itemAt(first).classIndex === itemAt(position).classIndex) counts.withinClass++;
     else counts.acrossClasses++;
   });
-  const hasTrainedImages = ofTrainingImages.size > 0 && (hasQueries || !hasPositiveAndNegativePairs(untrainedLabels));
+  const hasTrainedImages = ofTrainingImages.size > 0 && !hasPositiveAndNegativePairs(untrainedLabels);
   const isLeftOut = (item: number): boolean => copyOf.has(item) || (!hasTrainedImages && ofTrainingImages.has(item));
   const leftOut = new Set(hasQueries ? [] : items.filter(isLeftOut));
   const copies = { ...counts, ofTrainingImages: ofTrainingImages.size, leftOut: leftOut.size };

@@ -50,9 +50,15 @@ export function unknownLabelTest(options: ReadingOptions): (label: string) => bo
   };
 }
 
-/** A gallery keeps its unidentified images, which match no query. The label -1 marks junk, which no benchmark ranks. */
-export function isDistractor(label: string, part: Part | undefined, options: ReaderOptions): boolean {
-  return (options.readerVersion ?? READER_VERSION) >= 6 && part === 'gallery' && !/(^|\/)[-−]0*1(\.0+)?$/.test(label);
+/**
+ * A gallery keeps its unidentified images, which match no query. It still loses the labels that the user has listed, and
+ * the label -1, which marks junk that no benchmark ranks.
+ */
+export function isDistractor(label: string, part: Part | undefined, options: UnknownLabelOptions): boolean {
+  const { readerVersion = READER_VERSION, unknownLabels = 'auto' } = options;
+  if (readerVersion < 6 || part !== 'gallery' || /(^|\/)[-−]0*1(\.0+)?$/.test(label)) return false;
+  const listed = unknownLabels.split(',').filter((entry) => looseClassKey(entry) !== 'auto');
+  return !listed.some((entry) => isUnknownLabel(label, entry));
 }
 
 /** Leaves out the unidentified images of a data set whose reader has made a class of them. */

@@ -105,14 +105,8 @@ async function jpegSize(bytes: Uint8Array, decoding: Decoding): Promise<Size> {
     : { height, width };
 }
 
-/** Stretches a JPEG with libvips' kernel, and returns a box of the result. */
-async function resizeJpeg(
-  bytes: Uint8Array,
-  options: DecodeOptions,
-  from: Size,
-  to: Size,
-  box: Box = [0, 0, to.width, to.height],
-): Promise<Pixels> {
+/** Stretches a JPEG with libvips' kernel, and returns the result or a box of it. */
+async function resizeJpeg(bytes: Uint8Array, options: DecodeOptions, from: Size, to: Size, box?: Box): Promise<Pixels> {
   const { decoding = 'viewer' } = options;
   const kernel = vipsKernelOf(options.kernel);
   const factor = shrinkFactor(from, to);
@@ -121,10 +115,13 @@ async function resizeJpeg(
   const decoded = needsSharp ? null : maybeDecodeInWorkspace(bytes, () => true);
   if (decoded !== null) {
     const shape = { ...to, channels: 3 } as const;
-    return cropRegion({ ...shape, values: await fitPixels(decoded, shape, { kernel }) }, { box });
+    const resized = { ...shape, values: await fitPixels(decoded, shape, { kernel }) };
+    return box === undefined ? resized : cropRegion(resized, { box });
   }
-  const [left, top, right, bottom] = box;
   const image = openOnWhite(bytes, decoding).resize(to.width, to.height, { fit: 'fill', kernel });
+  // With `extract`, sharp turns an image before it resizes it, which gives other pixels.
+  if (box === undefined) return await toPixels(image);
+  const [left, top, right, bottom] = box;
   return await toPixels(image.extract({ left, top, width: right - left, height: bottom - top }));
 }
 

@@ -54,15 +54,15 @@ export function cacheSlot(descriptor: number, numImages: number, imageBytes: num
  * process. It is freed when the last of them has closed it or died.
  *
  * @param key - All that the pixels depend on, as JSON data.
- * @returns The descriptor, or null if the system has no room.
+ * @returns The descriptor, or null if the system has no room, or a large cache cannot be shared.
  */
 export async function openHostCache(run: RunCache, key: unknown, numBytes: number): Promise<number | null> {
   const name = `circlet-images-${run.identify(key)}`;
   if (numBytes < MIN_SHARED_BYTES) return openMemoryFile(name);
   let descriptor: number | null = null;
+  const entry = { format: 'images-1', key };
   await run.get({
-    format: 'images-1',
-    key,
+    ...entry,
     build() {
       descriptor = openMemoryFile(name);
       return Promise.resolve(`/proc/${process.pid}/fd/${descriptor}`);
@@ -73,7 +73,17 @@ export async function openHostCache(run: RunCache, key: unknown, numBytes: numbe
       return Promise.resolve(descriptor !== null);
     },
   });
-  return descriptor;
+  if (numBytes <= DEFAULT_CACHE_BYTES) return descriptor;
+  // If the other workers cannot find the cache, as with a read-only home folder, each would fill a large one of its own.
+  const published = await run.get<string | null>({
+    ...entry,
+    build: () => Promise.resolve(null),
+    isWorthKeeping: () => false,
+    isUsable: () => Promise.resolve(true),
+  });
+  if (published !== null) return descriptor;
+  if (descriptor !== null) closeSync(descriptor);
+  return null;
 }
 
 /** The path may be that of a process which has ended, and may now lead to any file. */

@@ -118,6 +118,11 @@ it("keeps a gallery's unidentified images as distractors, but not its junk", asy
   }
 });
 
+it('leaves the labels that the user has listed out of a gallery', async () => {
+  const paths = ['query/b', 'gallery/b', 'gallery/unknown', 'gallery/stray'].map((folder) => `${folder}/1.jpg`);
+  expect((await open(paths, { unknownLabels: 'auto,stray' })).classes).toEqual(['b', 'unknown']);
+});
+
 it("reads Occluded-REID's folders as queries and gallery, and asks about other views of numbered people", async () => {
   const pathsIn = (...views: string[]) => views.flatMap((view) => range(4).map((at) => `${view}/00${at}/1.tif`));
   expect(labelsOf(await open(pathsIn('occluded_body_images', 'whole_body_images'))).slice(0, 2)).toEqual([
