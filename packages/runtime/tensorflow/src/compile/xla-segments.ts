@@ -103,9 +103,21 @@ class Division {
         this.#isCompiled(op) && (this.#isRepeated(op) || !this.#inSegments.has(op.operation));
       const segment = this.#collect(roots, isMissing);
       for (const { operation } of segment.filter((op) => !this.#isRepeated(op))) this.#inSegments.add(operation);
-      this.units.push({ segment });
+      this.units.push({ segment: this.#withConstantsAtFirstUse(segment) });
     }
     for (const op of repeated) this.#addOutside(op);
+  }
+
+  /** A constant is traced only once in a graph. Moving it to its first reader gives equal segments equal listings. */
+  #withConstantsAtFirstUse(segment: readonly RecordedOp[]): RecordedOp[] {
+    const ordered = new Set<RecordedOp>();
+    const add = (op: RecordedOp): void => {
+      if (ordered.has(op)) return;
+      for (const operation of dependenciesOf(op)) if (this.#constants.has(operation)) add(this.#opAt(operation));
+      ordered.add(op);
+    };
+    [...segment.filter(({ operation }) => !this.#constants.has(operation)), ...segment].forEach(add);
+    return [...ordered];
   }
 
   #addOutside(op: RecordedOp): void {
