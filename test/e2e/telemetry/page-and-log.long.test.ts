@@ -12,25 +12,28 @@ const chromium = findChromium();
 it.skipIf(chromium === null)('the dashboard of a real run shows what its log says', async () => {
   using place = temporaryPlace();
   await using browser = await openBrowser(chromium as string);
-  // After more than one step the page would show a moving average of the speed.
-  await using coordinator = serve(place, ['--workers=1', `--recipe=${place.recipe({ steps: 1 })}`]);
+  // The first step compiles and has no speed.
+  await using coordinator = serve(place, ['--workers=1', `--recipe=${place.recipe({ steps: 2 })}`]);
   const { page, complaints } = await openDashboard(browser, await originOf(coordinator));
   // The worker starts only now, so the run cannot end before the page is open.
   await connectionIs(page, 'live');
   await using joined = worker(['join', await coordinatorFlagOf(coordinator), '--threads=1'], { cwd: place.path });
   await Promise.all([succeeded(coordinator), succeeded(joined), connectionIs(page, 'over')]);
 
-  const step = await coordinator.logged({ event: 'step' });
+  const step = await coordinator.logged({ event: 'step', isWarmUp: false });
   const phases = step['seconds'] as Readonly<Record<string, number>>;
   const seconds = ['waiting for data', 'gradients', 'apply'].reduce((sum, phase) => sum + (phases[phase] ?? NaN), 0);
-  await expect.poll(() => shownStep(page)).toBe(1);
+  await expect.poll(() => shownStep(page)).toBe(2);
   for (const [figure, value] of [
     ['loss', step['loss']],
     ['learning-rate', step['learningRate']],
-    ['images-per-second', Number(step['images']) / seconds],
   ] as const) {
     // The page shows three digits.
     expect((await shownNumber(page, `#figure-${figure}`)) / Number(value), figure).toBeCloseTo(1, 2);
   }
+  // The page and the log each read the clock when a step's report arrives, so only the step's own time is an exact bound.
+  const speed = await shownNumber(page, '#figure-images-per-second');
+  expect(speed).toBeLessThan((1.01 * Number(step['images'])) / seconds);
+  expect(speed).toBeGreaterThan(Number(step['recentImagesPerSecond']) / 4);
   expect(complaints).toEqual([]);
 });
