@@ -51,7 +51,7 @@ it('aborts after a death, forms a new group with unequal shares, and loses no st
     '--steps=60',
     '--batch-size=9',
     '--max-failures=1',
-    '--set=losses=[{ kind: pair-circle }]',
+    '--set=losses=[{ kind: pair-circle, gamma: 32, margin: 0.25 }]',
     '--set=data.sampler={ P: 3, K: 3 }',
   ];
   const { stdout, logs } = await launch(flags, { gpus: 3, onStdout });
