@@ -52,9 +52,17 @@ describe('links that point outside a data set', () => {
     expect((await openDataset(table, { outsideLinks: true })).items).toHaveLength(1);
   });
 
+  it("are rejected among Market-1501's extra distractors", async () => {
+    await using folder = await tempFolder();
+    const names = ['bounding_box_train/0002', 'query/0001', 'bounding_box_test/0001', 'images/0000'];
+    const files = names.map((name) => `${name}_c1s1_000000_00.jpg`);
+    for (const file of files) await folder.write(file, flatGrey(1));
+    await mustRefuseLinks(folder.path, files, 'market1501-500k');
+  });
+
   it('are tested for every format that has more than one file', () => {
     const oneFile: readonly DatasetKind[] = ['emoji', 'zip', 'tar', 'verification-bin'];
-    const tried = new Set([...SAMPLES.map(({ kind }) => kind), 'table', 'prepared']);
+    const tried = new Set([...SAMPLES.map(({ kind }) => kind), 'table', 'prepared', 'market1501-500k']);
     expect(DATASET_KINDS.filter((kind) => !tried.has(kind))).toEqual(oneFile);
   });
 
