@@ -127,7 +127,9 @@ describe('train', () => {
     [2, { patience: 5 }],
     [0, null],
   ])('scores verification sets, and keeps its patience with --validate-every=%i', async (everySteps, earlyStop) => {
-    const args = [`--validate-on=${data}`, `--validate-every=${everySteps}`];
+    const pairs = join(home, 'pairs.txt');
+    writeFileSync(pairs, '0x0.png 20x0.png 1\n0x0.png 1x1.png 0\n0x0.png 40x0.png 1\n0x0.png 2x2.png 0\n');
+    const args = [`--validate-on=${data},pairs=${pairs}`, `--validate-every=${everySteps}`];
     const { recipe } = await check('train', args, { data, pretrained, namePattern });
     expect(recipe.validation).toMatchObject({ everySteps, earlyStop, verification: [{ source: data }] });
   });
