@@ -58,7 +58,7 @@ function openNetlink(): NonNullable<typeof netlink> {
   };
 }
 
-/** Of IPv6's addresses, only the loopback is looked up. */
+/** Returns the bytes of an IPv4 address or of IPv6's loopback, or null for any other address. */
 function bytesOf(address: string): number[] | null {
   if (address === '::1') return [...new Uint8Array(15), 1];
   return isIPv4(address) ? address.split('.').map(Number) : null;
