@@ -56,47 +56,105 @@ type Preparation = 'validate' | SaveAction | 'wait' | 'drop' | 'owe';
 /** To `skip` is to train on with a warning, and to `give way` is to drain with this step's checkpoint owed. */
 export type SavingAction = Preparation | 'train' | 'skip' | 'give way' | LoopExit;
 
-/**
- * Decides what the ranks do between two steps. Work has one order of precedence: a leaver or a stop, a checkpoint, a
- * validation, and a newcomer. The files in test/scenarios specify it.
- */
+/** What the ranks have to do first. */
+type State = 'stopping' | 'leaving' | 'validating' | 'completing' | 'admitting' | 'at risk' | 'training';
+
+/** This step's checkpoint is under way, or else is wanted for the strongest of four reasons, or is not needed. */
+type Checkpoint = 'written' | 'begun' | 'awaited' | 'required' | 'due' | 'owed' | 'unneeded';
+
+/** Tells whether the ranks can train on without asking rank 0, as they can after most steps. */
+export function hasNothingToDecide(facts: SharedFacts): boolean {
+  const hasOtherWork = facts.isValidationDue || facts.isDone || facts.newcomer !== null;
+  return !hasOtherWork && needOf(facts) === 'unneeded';
+}
+
+/** Decides what the ranks do between two steps. The files in test/scenarios specify it. */
 export function decideSaving(facts: SharedFacts, writer: WriterFacts): SavingAction {
-  const { isValidationDue, isCheckpointRequired, isCheckpointOwed, cannotRead, newcomer } = facts;
-  const { stage, hasJustBegun, hasWaited, hasLeaver } = writer;
-  const isCheckpointDue = facts.isCheckpointDue && !writer.isRecent;
-  const isStopping = facts.hasAgreedToStop || writer.hasHeardStop;
-  if (writer.isLost && !hasJustBegun) return 'owe';
-  if (isValidationDue && !isStopping && !hasLeaver && !cannotRead) return 'validate';
-
-  const isComplete = facts.isDone && !isValidationDue && !facts.hasAgreedToStop;
-  const isLast = isComplete || isStopping;
-  const isAwaited = isLast || facts.mayLackMemory || cannotRead;
-  const isBegun = hasJustBegun || (facts.hasCheckpoint && !writer.failure);
-  const isWritten = isBegun && stage === 'idle';
-  const isWanted = !isBegun && (isAwaited || isCheckpointRequired || isCheckpointDue || isCheckpointOwed);
-  if (isLast && isWritten) return isComplete ? 'complete' : 'stopped';
-
-  // A stop may have time for only one checkpoint, so it finishes one that is more than half done.
-  const isInTheWay = stage === 'former' || (stage === 'fetching' && !isBegun);
-  if (isStopping && hasWaited && isInTheWay && !writer.mayBePastHalf) return 'drop';
-  const mustGiveWay = hasLeaver && !isStopping;
-  // The rows of a small head arrive in a moment, which a leaver can spare.
-  if (mustGiveWay && stage === 'fetching' && !hasWaited) return 'wait';
-  // A newcomer waits for one checkpoint and its rows, while training goes on. So neither can starve the other.
-  const isNewcomersTurn = newcomer === 'waited' || (newcomer === 'new' && !isWanted);
-  const admitsNewcomer = isNewcomersTurn && !isLast && !isCheckpointOwed && stage !== 'fetching';
-  if (mustGiveWay || admitsNewcomer) return isWanted ? 'give way' : 'drained';
-
-  if (isAwaited && !isWritten) {
-    // The upload of the previous checkpoint could outlast a notice, so it is not waited for.
-    if (isBegun || (stage !== 'idle' && stage !== 'uploading')) return 'wait';
-    if (!isLast) return 'save';
-    return isComplete ? 'save last' : 'save for stop';
+  if (writer.isLost && !writer.hasJustBegun) return 'owe';
+  const checkpoint = checkpointOf(facts, writer);
+  switch (stateOf(facts, writer, checkpoint)) {
+    case 'stopping':
+      if (checkpoint === 'written') return isComplete(facts) ? 'complete' : 'stopped';
+      if (delaysStop(writer, checkpoint)) return 'drop';
+      return saveAndWait(writer, checkpoint, isComplete(facts) ? 'save last' : 'save for stop');
+    case 'leaving':
+      if (checkpoint === 'written' && isComplete(facts)) return 'complete';
+      // The rows of a small head arrive in a moment, which a leaver can spare.
+      return writer.stage === 'fetching' && !writer.hasWaited ? 'wait' : drain(checkpoint);
+    case 'validating':
+      return 'validate';
+    case 'completing':
+      return checkpoint === 'written' ? 'complete' : saveAndWait(writer, checkpoint, 'save last');
+    case 'admitting':
+      return drain(checkpoint);
+    case 'at risk':
+      return checkpoint === 'written' ? 'train' : saveAndWait(writer, checkpoint, 'save');
+    case 'training':
+      return saveAndTrain(writer, checkpoint);
   }
-  if (!isWanted) return 'train';
-  if (isCheckpointRequired) return stage === 'idle' ? 'save' : 'wait';
-  if (stage === 'idle') return writer.isBackingOff ? 'train' : 'save';
+}
+
+/** This is the one order of precedence among the states. */
+function stateOf(facts: SharedFacts, writer: WriterFacts, checkpoint: Checkpoint): State {
+  if (facts.hasAgreedToStop || writer.hasHeardStop) return 'stopping';
+  if (writer.hasLeaver) return 'leaving';
+  if (facts.isValidationDue && !facts.cannotRead) return 'validating';
+  if (isComplete(facts)) return 'completing';
+  if (isNewcomersTurn(facts, writer, checkpoint)) return 'admitting';
+  if (facts.mayLackMemory || facts.cannotRead) return 'at risk';
+  return 'training';
+}
+
+function checkpointOf(facts: SharedFacts, writer: WriterFacts): Checkpoint {
+  if (writer.hasJustBegun || (facts.hasCheckpoint && !writer.failure))
+    return writer.stage === 'idle' ? 'written' : 'begun';
+  if (writer.hasHeardStop) return 'awaited';
+  const need = needOf(facts);
+  if (need !== 'due' || !writer.isRecent) return need;
+  return facts.isCheckpointOwed ? 'owed' : 'unneeded';
+}
+
+function needOf(facts: SharedFacts): Checkpoint {
+  if (isComplete(facts) || facts.hasAgreedToStop || facts.mayLackMemory || facts.cannotRead) return 'awaited';
+  if (facts.isCheckpointRequired) return 'required';
+  if (facts.isCheckpointDue) return 'due';
+  return facts.isCheckpointOwed ? 'owed' : 'unneeded';
+}
+
+function isComplete(facts: SharedFacts): boolean {
+  return facts.isDone && !facts.isValidationDue && !facts.hasAgreedToStop;
+}
+
+function isWanted(checkpoint: Checkpoint): boolean {
+  return checkpoint !== 'written' && checkpoint !== 'begun' && checkpoint !== 'unneeded';
+}
+
+/** A newcomer waits for one checkpoint and its rows, while training goes on. So neither can starve the other. */
+function isNewcomersTurn(facts: SharedFacts, writer: WriterFacts, checkpoint: Checkpoint): boolean {
+  if (facts.newcomer === null || facts.isCheckpointOwed || writer.stage === 'fetching') return false;
+  return facts.newcomer === 'waited' || !isWanted(checkpoint);
+}
+
+/** A stop may have time for only one checkpoint, so it finishes an earlier one only if that is more than half done. */
+function delaysStop({ stage, hasWaited, mayBePastHalf }: WriterFacts, checkpoint: Checkpoint): boolean {
+  const isInTheWay = stage === 'former' || (stage === 'fetching' && checkpoint !== 'begun');
+  return isInTheWay && hasWaited === true && !mayBePastHalf;
+}
+
+function drain(checkpoint: Checkpoint): SavingAction {
+  return isWanted(checkpoint) ? 'give way' : 'drained';
+}
+
+/** The upload of the previous checkpoint could outlast a notice, so it is not waited for. */
+function saveAndWait({ stage }: WriterFacts, checkpoint: Checkpoint, save: SaveAction): SavingAction {
+  return checkpoint !== 'begun' && (stage === 'idle' || stage === 'uploading') ? save : 'wait';
+}
+
+function saveAndTrain({ stage, isBackingOff, hasWaited }: WriterFacts, checkpoint: Checkpoint): SavingAction {
+  if (!isWanted(checkpoint)) return 'train';
+  if (checkpoint === 'required') return stage === 'idle' ? 'save' : 'wait';
+  if (stage === 'idle') return isBackingOff ? 'train' : 'save';
   // A checkpoint that is only owed begins after a later step.
-  if (!isCheckpointDue) return 'train';
+  if (checkpoint === 'owed') return 'train';
   return hasWaited ? 'skip' : 'wait';
 }

@@ -6,7 +6,7 @@ import { beginCheckpoint, type CheckpointDependencies, checkpointSchedule } from
 import { isAsRestored, withBegun, withLost } from '../checkpoint/owed-checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
-import { decideSaving } from './decide-saving.ts';
+import { decideSaving, hasNothingToDecide } from './decide-saving.ts';
 import type { LoopExit, SaveAction, SavingAction, SharedFacts, WriterFacts } from './decide-saving.ts';
 import type { StepVerdict } from './decide-step.ts';
 import type { Phases } from './phases.ts';
@@ -135,9 +135,7 @@ export function generationSaving(dependencies: SavingDependencies): Saving {
       // Before its first step, a run has nothing to validate or save.
       if (step === 0 && typeof occasion === 'string') return null;
       if (!validation.isDue(step)) progress.validatedStep = step;
-      // After most steps, all ranks can tell without a message that there is nothing to do.
-      if (typeof occasion !== 'string' && decideSaving(sharedFacts(occasion), { stage: 'idle' }) === 'train')
-        return null;
+      if (typeof occasion !== 'string' && hasNothingToDecide(sharedFacts(occasion))) return null;
       let hasJustBegun = false;
       for (;;) {
         const facts = sharedFacts(occasion);
