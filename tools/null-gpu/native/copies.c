@@ -53,13 +53,13 @@ void write_memory(const Work *work) {
   else for (size_t at = 0; at < work->bytes; at += work->element_size) memcpy(to + at, &work->value, work->element_size);
 }
 
-void log_write(const Work *work, const char *times) {
+void log_write(const Work *work) {
   int to_gpu = gpu_of_address(work->to);
-  if (work->kind == FILL) return log_event("memset", to_gpu < 0 ? current_gpu() : to_gpu, "%s,\"bytes\":%zu", times, work->bytes);
+  if (work->kind == FILL) return log_event("memset", to_gpu < 0 ? current_gpu() : to_gpu, "\"bytes\":%zu", work->bytes);
   int from_gpu = gpu_of_address(work->from);
   if (from_gpu < 0 && to_gpu < 0) from_gpu = current_gpu();
   const char *kind = from_gpu < 0 ? "hostToDevice" : to_gpu < 0 ? "deviceToHost" : "deviceToDevice";
-  log_event(kind, to_gpu < 0 ? from_gpu : to_gpu, "%s,\"bytes\":%zu,\"pageable\":%s,\"firstWord\":%u", times, work->bytes,
+  log_event(kind, to_gpu < 0 ? from_gpu : to_gpu, "\"bytes\":%zu,\"pageable\":%s,\"firstWord\":%u", work->bytes,
             is_pageable(work) ? "true" : "false", first_word(backing_of(work->to), work->bytes));
 }
 

@@ -1,5 +1,5 @@
-// The calls of cuBLAS and cuDNN that must return something. Their products, convolutions and batch norms only occupy a
-// stream, through the defaults that src/default-entry-points.ts generates.
+// The calls of cuBLAS and cuDNN that must return something. Their products, convolutions and batch norms only count as
+// launches, through the defaults that src/default-entry-points.ts generates.
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,7 +31,7 @@ static Status set_stream(Stream **library, Stream *stream) {
   return SUCCESS;
 }
 
-Status launch_product(Stream **library, const char *name) { return submit(*library, (Work){PRODUCT, name}); }
+Status launch_product(Stream **library, const char *name) { return submit(*library, (Work){KERNEL, name}); }
 
 // cuBLAS
 
@@ -77,33 +77,7 @@ Status cudnnGetProperty(int property, int *value) {
 Status cudnnCreate(Stream ***library) { return create_library(library); }
 Status cudnnSetStream(Stream **library, Stream *stream) { return set_stream(library, stream); }
 
-// A tensor's descriptor holds only its number of images.
-
-Status cudnnCreateTensorDescriptor(int **descriptor) {
-  *descriptor = calloc(1, sizeof **descriptor);
-  return SUCCESS;
-}
-
-Status cudnnDestroyTensorDescriptor(int *descriptor) {
-  free(descriptor);
-  return SUCCESS;
-}
-
-Status cudnnSetTensorNdDescriptor(int *descriptor, int type, int rank, const int *sizes) {
-  *descriptor = sizes[0];
-  return SUCCESS;
-}
-
-Status cudnnBatchNormalizationForwardTrainingEx(Stream **library, int mode, int operations, void *alpha, void *beta,
-                                                const int *x) {
-  return submit(*library, (Work){PRODUCT, __func__, .num_images = *x});
-}
-
-Status cudnnBatchNormalizationBackwardEx(Stream **library, int mode, int operations, void *data_alpha, void *data_beta,
-                                         void *weight_alpha, void *weight_beta, const int *x) {
-  return submit(*library, (Work){PRODUCT, __func__, .num_images = 2 * *x});
-}
-
+CREATES_HANDLE(cudnnCreateTensorDescriptor)
 CREATES_HANDLE(cudnnCreateFilterDescriptor)
 CREATES_HANDLE(cudnnCreateConvolutionDescriptor)
 CREATES_HANDLE(cudnnCreateActivationDescriptor)

@@ -57,8 +57,8 @@ static Status update_node(Node *node, Work work) {
   return SUCCESS;
 }
 
-double sum_over_nodes(const Graph *graph, double (*visit)(const Work *)) {
-  double sum = 0;
+int sum_over_nodes(const Graph *graph, int (*visit)(const Work *)) {
+  int sum = 0;
   for (const Node *node = graph->first; node != NULL; node = node->next) sum += visit(&node->work);
   return sum;
 }

@@ -1,4 +1,4 @@
-// Loads and launches kernels. A launch occupies its stream and computes nothing.
+// Loads and launches kernels. A launch is logged, and computes nothing.
 #include <pthread.h>
 #include <string.h>
 

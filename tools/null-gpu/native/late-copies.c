@@ -10,7 +10,7 @@ typedef struct LateCopy {
   char *host;
   size_t bytes;
   bool is_upload;
-  double end_us;
+  uint64_t number;
   struct LateCopy *next;
   // What the copy transfers.
   char contents[];
@@ -26,10 +26,10 @@ bool is_late_copy(const Work *work) {
   return work->kind == COPY && gpu_of_address(host_side(work)) < 0 && !is_pageable(work) && !is_timing();
 }
 
-void begin_late_copy(const Work *work, double end_us) {
+void begin_late_copy(const Work *work, uint64_t number) {
   LateCopy *copy = malloc(sizeof *copy + work->bytes);
   if (copy == NULL) fail("cannot hold back a copy of %zu bytes", work->bytes);
-  *copy = (LateCopy){host_side(work), work->bytes, .is_upload = gpu_of_address(work->to) >= 0, end_us};
+  *copy = (LateCopy){host_side(work), work->bytes, .is_upload = gpu_of_address(work->to) >= 0, number};
   memcpy(copy->contents, copy->host, copy->bytes);
   // These bytes are NaN in every float type, and -1 as integers.
   if (!copy->is_upload) memset(copy->host, 0xff, copy->bytes);
@@ -40,11 +40,11 @@ void begin_late_copy(const Work *work, double end_us) {
   pthread_mutex_unlock(&pending_lock);
 }
 
-// Ends the copies that the device has done by `done_us`, and whose host memory overlaps the range.
-static void end_copies(double done_us, uintptr_t start, uintptr_t end) {
+// Ends the copies up to the number `latest` whose host memory overlaps the range.
+static void end_copies(uint64_t latest, uintptr_t start, uintptr_t end) {
   pthread_mutex_lock(&pending_lock);
   for (LateCopy **link = &pending, *copy; (copy = *link) != NULL;) {
-    if (copy->end_us > done_us || (uintptr_t)copy->host >= end || (uintptr_t)copy->host + copy->bytes <= start) {
+    if (copy->number > latest || (uintptr_t)copy->host >= end || (uintptr_t)copy->host + copy->bytes <= start) {
       link = &copy->next;
       continue;
     }
@@ -57,12 +57,12 @@ static void end_copies(double done_us, uintptr_t start, uintptr_t end) {
   pthread_mutex_unlock(&pending_lock);
 }
 
-Status host_has_seen(double done_us) {
-  end_copies(done_us, 0, UINTPTR_MAX);
+Status host_has_seen(uint64_t latest) {
+  end_copies(latest, 0, UINTPTR_MAX);
   return SUCCESS;
 }
 
-void end_copies_before(const Work *work, double done_us) {
+void end_copies_before(const Work *work, uint64_t latest) {
   const char *host = host_side(work);
-  if (gpu_of_address(host) < 0 && host != NULL) end_copies(done_us, (uintptr_t)host, (uintptr_t)host + work->bytes);
+  if (gpu_of_address(host) < 0 && host != NULL) end_copies(latest, (uintptr_t)host, (uintptr_t)host + work->bytes);
 }

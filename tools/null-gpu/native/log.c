@@ -37,8 +37,7 @@ void log_event(const char *kind, int gpu, const char *fields, ...) {
 
   // One write for each line keeps the lines of different threads apart.
   char line[600];
-  int length = snprintf(line, sizeof line, "{\"kind\":\"%s\",\"gpu\":%d,\"us\":%.0f%s%s}\n", kind, gpu, now_us(),
-                        *details == '\0' ? "" : ",", details);
+  int length = snprintf(line, sizeof line, "{\"kind\":\"%s\",\"gpu\":%d%s%s}\n", kind, gpu, *details == '\0' ? "" : ",", details);
   if (write(log_file, line, (size_t)length) != length) fail("cannot write the log: %m");
 }
 

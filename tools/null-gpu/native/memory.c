@@ -4,7 +4,6 @@
 // an address, so host code that touches device memory crashes, as it does on a real GPU. Only copies remove the tag.
 //
 // New memory is zero, and large blocks take RAM only where they are written. Kernels write nothing, so their outputs are zero.
-#include <math.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -145,7 +144,7 @@ Status cuMemHostRegister_v2(void *address, size_t bytes, unsigned flags) {
 
 Status cuMemHostUnregister(void *address) {
   // CUDA waits for the device here, so no copy is left that would use the memory later.
-  host_has_seen(INFINITY);
+  host_has_seen(UINT64_MAX);
   pthread_mutex_lock(&pinned_lock);
   PinnedRange **link = &pinned_ranges;
   while (*link != NULL && (*link)->start != address) link = &(*link)->next;

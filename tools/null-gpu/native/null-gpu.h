@@ -63,9 +63,9 @@ int current_gpu(void);
 typedef struct Stream Stream;
 typedef struct Graph Graph;
 
-// What a stream can be given, and a node of a graph can hold. A product is a call of cuDNN or cuBLAS.
+// What a stream can be given, and a node of a graph can hold. A call of cuDNN or cuBLAS counts as a kernel.
 typedef struct {
-  enum { NOTHING, KERNEL, PRODUCT, COPY, FILL, GRAPH } kind;
+  enum { NOTHING, KERNEL, COPY, FILL, GRAPH } kind;
   const char *name;
   void *to;
   const void *from;
@@ -73,23 +73,19 @@ typedef struct {
   // A fill repeats the lowest `element_size` bytes of `value`.
   uint32_t value, element_size;
   Graph *graph;
-  // A batch norm counts its images once in the forward pass, and twice in the backward pass.
-  int num_images;
 } Work;
 
 // Queues work, or records it if the stream is being captured. A null stream is the default stream.
 Status submit(Stream *stream, Work work);
 // Makes the host wait until a stream has finished its work.
 Status synchronize(Stream *stream, const char *scope);
-// Returns the time of CLOCK_MONOTONIC, which is also Node's `process.hrtime`.
-double now_us(void);
 
 // graphs.c
 
 Graph *new_graph(void);
 Handle add_node(Graph *graph, Work work);
 // Calls `visit` for each node in the order of their creation, and returns the sum of its results.
-double sum_over_nodes(const Graph *graph, double (*visit)(const Work *));
+int sum_over_nodes(const Graph *graph, int (*visit)(const Work *));
 
 // copies.c
 
@@ -97,8 +93,7 @@ double sum_over_nodes(const Graph *graph, double (*visit)(const Work *));
 bool has_valid_addresses(const Work *work);
 void write_memory(const Work *work);
 bool is_pageable(const Work *copy);
-// `times` has the JSON fields that say when the device does the work.
-void log_write(const Work *work, const char *times);
+void log_write(const Work *work);
 // Returns whether the host is being timed, which NULL_GPU_TIMING says.
 bool is_timing(void);
 
@@ -106,11 +101,11 @@ bool is_timing(void);
 
 bool is_late_copy(const Work *work);
 // Holds back a copy that `write_memory` has just done, until the host has seen its end.
-void begin_late_copy(const Work *work, double end_us);
-// Ends the copies that the device has done by this time. It returns SUCCESS.
-Status host_has_seen(double done_us);
+void begin_late_copy(const Work *work, uint64_t number);
+// Ends the copies up to this number. It returns SUCCESS.
+Status host_has_seen(uint64_t latest);
 // Ends the earlier copies of the same host memory, because a stream that is done with them orders this work after them.
-void end_copies_before(const Work *work, double done_us);
+void end_copies_before(const Work *work, uint64_t latest);
 
 // cublas-cudnn.c
 

@@ -1,18 +1,6 @@
 import { delimiter, join } from 'node:path';
 import type { Installation } from './install.ts';
 
-/** How many microseconds the device's work takes. */
-export interface DeviceTimes {
-  /** A call of cuDNN or cuBLAS, such as a convolution. */
-  readonly productUs: number;
-  /** Any other kernel, a memset, or a copy within the device. */
-  readonly kernelUs: number;
-  /** Each megabyte of a copy between the host and the device. */
-  readonly copiedMegabyteUs: number;
-  /** Each image in a batch norm of cuDNN, and twice that in its backward pass. A step's time then follows its images. */
-  readonly batchNormImageUs?: number;
-}
-
 /** The simulated host. */
 export interface NullGpuOptions {
   /** The number of GPUs, from 0 to 16. Default: 1. */
@@ -49,8 +37,6 @@ export interface NullGpuOptions {
    * real GPU. Tensors then hold arbitrary bytes, and no copy arrives late. Default: false.
    */
   readonly timing?: boolean;
-  /** Work occupies its stream for so long, and events and synchronisations wait for it. Default: it takes no time. */
-  readonly deviceTimes?: DeviceTimes;
   /**
    * XLA autotunes and records CUDA graphs, as it does on a user's GPU. Default: false, so that XLA compiles faster and
    * the log names each kernel.
@@ -68,7 +54,7 @@ export const XLA_FLAGS = '--xla_gpu_enable_command_buffer= --xla_gpu_autotune_le
 /** Returns the variables that put a new process, and every process that it starts, on the null GPU. */
 export function nullGpuEnvironment(installation: Installation, options: NullGpuOptions = {}): Record<string, string> {
   const { cacheHome, build } = installation;
-  const { deviceTimes, failingCall } = options;
+  const { failingCall } = options;
   const prepend = (folder: string, variable: string): string =>
     [join(build, folder), ...(process.env[variable] ?? '').split(delimiter)]
       // If this process runs on the null GPU itself, its libraries must not stand in for the real ones.
@@ -99,10 +85,6 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     NULL_GPU_FASTEST: String(options.fastestGpu ?? ''),
     NULL_GPU_HOST: String(options.host ?? ''),
     NULL_GPU_TIMING: options.timing === true ? '1' : '',
-    NULL_GPU_PRODUCT_US: String(deviceTimes?.productUs ?? ''),
-    NULL_GPU_KERNEL_US: String(deviceTimes?.kernelUs ?? ''),
-    NULL_GPU_COPIED_MB_US: String(deviceTimes?.copiedMegabyteUs ?? ''),
-    NULL_GPU_BATCH_NORM_IMAGE_US: String(deviceTimes?.batchNormImageUs ?? ''),
     NULL_GPU_FAILING_CALL: failingCall === undefined ? '' : `${failingCall.name}:${failingCall.status}`,
     NULL_GPU_LOG: options.logFolder ?? '',
   };

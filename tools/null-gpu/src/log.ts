@@ -1,13 +1,7 @@
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** When the device does a piece of work. All times are microseconds of the clock of `process.hrtime`. */
-export interface Span {
-  readonly beginUs: number;
-  readonly endUs: number;
-}
-
-export interface CopyEvent extends Span {
+export interface CopyEvent {
   readonly kind: 'hostToDevice' | 'deviceToHost' | 'deviceToDevice';
   readonly gpu: number;
   readonly bytes: number;
@@ -17,20 +11,19 @@ export interface CopyEvent extends Span {
   readonly firstWord: number;
 }
 
-/** One line of a log. `gpu` is the physical GPU's index, as nvidia-smi prints it, and `us` is when the host made the call. */
-export type LogEvent = { readonly us: number } & (
+/** One line of a log. `gpu` is the physical GPU's index, as nvidia-smi prints it. */
+export type LogEvent =
   | CopyEvent
   | { readonly kind: 'context'; readonly gpu: number; readonly ordinal: number }
-  | ({ readonly kind: 'launch'; readonly gpu: number; readonly kernel: string; readonly numKernels: number } & Span)
-  | ({ readonly kind: 'memset'; readonly gpu: number; readonly bytes: number } & Span)
+  | { readonly kind: 'launch'; readonly gpu: number; readonly kernel: string; readonly numKernels: number }
+  | { readonly kind: 'memset'; readonly gpu: number; readonly bytes: number }
   | { readonly kind: 'collective'; readonly gpu: number; readonly name: string; readonly bytes: number }
   | { readonly kind: 'peak'; readonly gpu: number; readonly bytes: number }
   | { readonly kind: 'graphUpdate' | 'capture'; readonly gpu: number }
-  | { readonly kind: 'sync'; readonly gpu: number; readonly scope: SyncScope; readonly endUs: number }
-  | { readonly kind: 'mark'; readonly label: string }
-);
+  | { readonly kind: 'sync'; readonly gpu: number; readonly scope: SyncScope }
+  | { readonly kind: 'mark'; readonly label: string };
 
-type SyncScope = 'stream' | 'event' | 'context' | 'copy' | 'callback';
+type SyncScope = 'stream' | 'event' | 'context' | 'copy';
 
 export interface ProcessLog {
   readonly pid: number;
@@ -80,7 +73,7 @@ export function readLog(folder: string, pid: number): ProcessLog {
 export function mark(label: string): void {
   const folder = process.env['NULL_GPU_LOG'];
   if (!folder) return;
-  const event: LogEvent = { kind: 'mark', label, us: Number(process.hrtime.bigint() / 1000n) };
+  const event: LogEvent = { kind: 'mark', label };
   appendFileSync(join(folder, `${process.pid}.jsonl`), `${JSON.stringify(event)}\n`);
 }
 

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type DeviceTimes, nullGpuEnvironment, type NullGpuOptions } from './environment.ts';
+import { nullGpuEnvironment, type NullGpuOptions } from './environment.ts';
 import { NullGpuError } from './errors.ts';
 import { installNullGpu } from './install.ts';
 import { countEvents, formatCounts, peakBytes, readLogs } from './log.ts';
@@ -22,7 +22,6 @@ const HELP = `Runs a command on GPUs that copy memory and compute nothing.
   --init-error=CODE         Make cuInit fail with this CUresult, for example 803
   --fastest-gpu=INDEX       GPU that CUDA enumerates first unless CUDA_DEVICE_ORDER is PCI_BUS_ID (default 0)
   --xla-defaults            Let XLA autotune and record CUDA graphs, as it does on a real GPU
-  --device-times=P,K,C      Microseconds for a product, another kernel and a copied MB (default 0,0,0)
   --log=FOLDER              Write each process's launches, copies and syncs there, and print their counts at the end
 
 The first use downloads TensorFlow's GPU build (5 GB) and needs gcc. Without a command, it only installs.
@@ -39,7 +38,6 @@ const FLAGS = {
   'init-error': { type: 'string' },
   'fastest-gpu': { type: 'string' },
   'xla-defaults': { type: 'boolean' },
-  'device-times': { type: 'string' },
   log: { type: 'string' },
   help: { type: 'boolean' },
 } as const;
@@ -64,7 +62,6 @@ async function main(): Promise<number> {
     initError: integer('init-error', values['init-error'] ?? '0', 999),
     fastestGpu: integer('fastest-gpu', values['fastest-gpu'] ?? '0', Math.max(gpus - 1, 0)),
     xlaDefaults: values['xla-defaults'] ?? false,
-    deviceTimes: parseDeviceTimes(values['device-times'] ?? '0,0,0'),
     logFolder,
   };
   const environment = nullGpuEnvironment(installNullGpu(), options);
@@ -98,16 +95,6 @@ function run(command: string, args: readonly string[], environment: Record<strin
 function integer(flag: string, text: string, max: number): number {
   if (/^\d+$/.test(text) && Number(text) <= max) return Number(text);
   throw new NullGpuError(`Expected an integer from 0 to ${max} for --${flag}, got '${text}'.`);
-}
-
-function parseDeviceTimes(text: string): DeviceTimes {
-  if (!/^\d+(\.\d+)?(,\d+(\.\d+)?){2}$/.test(text)) {
-    throw new NullGpuError(
-      `Expected three numbers of microseconds for --device-times, such as 75,8,40, got '${text}'.`,
-    );
-  }
-  const [productUs = 0, kernelUs = 0, copiedMegabyteUs = 0] = text.split(',').map(Number);
-  return { productUs, kernelUs, copiedMegabyteUs };
 }
 
 /** Returns an empty string, which means the default, for a flag that was not given. */

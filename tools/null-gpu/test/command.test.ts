@@ -26,7 +26,7 @@ it('runs a command, keeps its log and passes on its exit code', () => {
   expect(nullGpu(['--', 'sh', '-c', 'exit 7']).status).toBe(7);
 });
 
-it.each(['--gpus=17', '--compute-capability=hopper', '--device-times=75,8', '--colour'])('refuses %s', (flag) => {
+it.each(['--gpus=17', '--compute-capability=hopper', '--colour'])('refuses %s', (flag) => {
   const { status, stderr } = nullGpu([flag]);
   expect(status).toBe(2);
   expect(stderr).toContain(flag.split('=')[0]);
