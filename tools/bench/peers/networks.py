@@ -1,5 +1,4 @@
-"""What several peers share: IResNet with arcface_torch's names, ResNet50 for re-identification with torchvision's names, DINOv2's ViT-S/14 with timm's, and a reader of safetensors files."""
-import json
+"""What several peers share: IResNet with arcface_torch's names, and DINOv2's ViT-S/14 with timm's."""
 import math
 
 import torch
@@ -7,14 +6,11 @@ import torch.nn as nn
 import torch.nn.functional as F
 
 
-def stage(block, inputs, width, count, stride):
-    first = block(inputs, width, stride)
-    return nn.Sequential(first, *(block(width * block.expansion, width, 1) for _ in range(count - 1)))
+def stage(inputs, width, count):
+    return nn.Sequential(Block(inputs, width, 2), *(Block(width, width, 1) for _ in range(count - 1)))
 
 
 class Block(nn.Module):
-    expansion = 1
-
     def __init__(self, inputs, outputs, stride):
         super().__init__()
         self.bn1 = nn.BatchNorm2d(inputs)
@@ -39,10 +35,10 @@ class IResNet(nn.Module):
         super().__init__()
         blocks = self.BLOCKS[depth]
         self.conv1, self.bn1, self.prelu = nn.Conv2d(3, channels, 3, 1, 1, bias=False), nn.BatchNorm2d(channels), nn.PReLU(channels)
-        self.layer1 = stage(Block, channels, channels, blocks[0], 2)
-        self.layer2 = stage(Block, channels, 2 * channels, blocks[1], 2)
-        self.layer3 = stage(Block, 2 * channels, 4 * channels, blocks[2], 2)
-        self.layer4 = stage(Block, 4 * channels, 8 * channels, blocks[3], 2)
+        self.layer1 = stage(channels, channels, blocks[0])
+        self.layer2 = stage(channels, 2 * channels, blocks[1])
+        self.layer3 = stage(2 * channels, 4 * channels, blocks[2])
+        self.layer4 = stage(4 * channels, 8 * channels, blocks[3])
         self.bn2, self.dropout = nn.BatchNorm2d(8 * channels), nn.Dropout(dropout)
         self.fc = nn.Linear(8 * channels * math.ceil(side / 16) ** 2, dimension)
         self.features = nn.BatchNorm1d(dimension)
@@ -51,45 +47,6 @@ class IResNet(nn.Module):
         x = self.prelu(self.bn1(self.conv1(x)))
         x = self.layer4(self.layer3(self.layer2(self.layer1(x))))
         return self.features(self.fc(self.dropout(self.bn2(x).flatten(1))))
-
-
-class Bottleneck(nn.Module):
-    expansion = 4
-
-    def __init__(self, inputs, width, stride):
-        super().__init__()
-        outputs = 4 * width
-        self.conv1 = nn.Conv2d(inputs, width, 1, bias=False)
-        self.bn1 = nn.BatchNorm2d(width)
-        self.conv2 = nn.Conv2d(width, width, 3, stride, 1, bias=False)
-        self.bn2 = nn.BatchNorm2d(width)
-        self.conv3 = nn.Conv2d(width, outputs, 1, bias=False)
-        self.bn3 = nn.BatchNorm2d(outputs)
-        self.downsample = nn.Identity()
-        if stride != 1 or inputs != outputs:
-            self.downsample = nn.Sequential(nn.Conv2d(inputs, outputs, 1, stride, bias=False), nn.BatchNorm2d(outputs))
-
-    def forward(self, x):
-        y = F.relu(self.bn1(self.conv1(x)))
-        y = F.relu(self.bn2(self.conv2(y)))
-        return F.relu(self.bn3(self.conv3(y)) + self.downsample(x))
-
-
-class ResNet50(nn.Module):
-    def __init__(self):
-        super().__init__()
-        self.conv1, self.bn1, self.pool = nn.Conv2d(3, 64, 7, 2, 3, bias=False), nn.BatchNorm2d(64), nn.MaxPool2d(3, 2, 1)
-        self.layer1 = stage(Bottleneck, 64, 64, 3, 1)
-        self.layer2 = stage(Bottleneck, 256, 128, 4, 2)
-        self.layer3 = stage(Bottleneck, 512, 256, 6, 2)
-        self.layer4 = stage(Bottleneck, 1024, 512, 3, 1)
-        self.bottleneck = nn.BatchNorm1d(2048)
-        self.bottleneck.bias.requires_grad_(False)
-
-    def forward(self, x):
-        x = self.pool(F.relu(self.bn1(self.conv1(x))))
-        x = self.layer4(self.layer3(self.layer2(self.layer1(x))))
-        return self.bottleneck(x.mean((2, 3)))
 
 
 class LayerScale(nn.Module):
@@ -132,14 +89,3 @@ class ViT(nn.Module):
         patches = patches + F.interpolate(stored, patches.shape[2:], mode="bicubic")
         first = (self.cls_token + self.pos_embed[:, :1]).expand(x.shape[0], -1, -1)
         return self.norm(self.blocks(torch.cat([first, patches.flatten(2).transpose(1, 2)], 1))[:, 0])
-
-
-def tensors_of(path):
-    """One after the other: a whole file would be part of the peak memory."""
-    with open(path, "rb") as file:
-        length = int.from_bytes(file.read(8), "little")
-        for name, entry in json.loads(file.read(length)).items():
-            if name != "__metadata__" and not name.endswith("num_batches_tracked"):
-                begin, end = entry["data_offsets"]
-                file.seek(8 + length + begin)
-                yield name, torch.frombuffer(bytearray(file.read(end - begin)), dtype=torch.float32).reshape(entry["shape"])

@@ -10,14 +10,6 @@ export interface LineProcess extends AsyncDisposable {
   kill(signal?: NodeJS.Signals): void;
 }
 
-/** Skips the lines of a run's JSON log until this event. */
-export async function nextEvent(run: LineProcess, event: string): Promise<Record<string, unknown>> {
-  for (;;) {
-    const line = await run.next();
-    if (line['event'] === event) return line;
-  }
-}
-
 /** Starts such a process. `what` names it in error messages. */
 export function startLineProcess(
   what: string,

@@ -1,6 +1,5 @@
 import { fileURLToPath } from 'node:url';
 import { startLineProcess } from './line-process.ts';
-import type { LinkedHosts } from './links/linked-hosts.ts';
 
 /** A rank's position in its process group, which it receives with its task once all ranks have bound their sockets. */
 export interface RankPlace {
@@ -15,8 +14,6 @@ export interface RankProcesses extends AsyncDisposable {
   readonly ready: readonly Record<string, unknown>[];
   /** Sends a line to all ranks and returns their answers in rank order. */
   ask(line: string): Promise<Record<string, unknown>[]>;
-  /** Throws if the replicated weights differ between two ranks. */
-  mustHaveEqualReplicas(): Promise<void>;
 }
 
 /**
@@ -24,21 +21,14 @@ export interface RankProcesses extends AsyncDisposable {
  * object when it is ready.
  *
  * @param program - The program's URL, such as `new URL('./rank.js', import.meta.url)`.
- * @param hosts - A simulated host for each rank, or null to run all on this host.
- * @param environments - Further variables for each rank's process.
+ * @param addresses - The address on which each rank listens.
  */
-export async function startRanks(
-  program: URL,
-  size: number,
-  task: object,
-  hosts: Pick<LinkedHosts, 'addresses' | 'on'> | null = null,
-  environments: readonly Readonly<Record<string, string>>[] = [],
-): Promise<RankProcesses> {
-  const ranks = Array.from({ length: size }, (_, rank) => {
-    const own = [process.execPath, fileURLToPath(program)] as const;
-    const [command, ...args] = hosts === null ? own : hosts.on(rank, own[0], [own[1], hosts.addresses[rank] as string]);
-    return startLineProcess(`our rank ${rank}`, command, args, { UV_THREADPOOL_SIZE: '16', ...environments[rank] });
-  });
+export async function startRanks(program: URL, addresses: readonly string[], task: object): Promise<RankProcesses> {
+  const ranks = addresses.map((address, rank) =>
+    startLineProcess(`our rank ${rank}`, process.execPath, [fileURLToPath(program), address], {
+      UV_THREADPOOL_SIZE: '16',
+    }),
+  );
   const answers = () => Promise.all(ranks.map((rank) => rank.next()));
   const endpoints = (await answers()).map((answer) => answer['endpoints'] as string[]);
   ranks.forEach((process, rank) => process.send(JSON.stringify({ ...task, rank, endpoints } satisfies RankPlace)));
@@ -49,12 +39,6 @@ export async function startRanks(
   return {
     ready: await answers(),
     ask,
-    async mustHaveEqualReplicas() {
-      const hashes = new Set((await ask('hash')).map(({ hash }) => hash));
-      if (hashes.size !== 1) {
-        throw new Error('the ranks differ where they should be equal: the figures would mean nothing');
-      }
-    },
     async [Symbol.asyncDispose]() {
       await Promise.all(ranks.map((rank) => rank[Symbol.asyncDispose]()));
     },

@@ -63,14 +63,3 @@ export function row(name: string | number, numbers: readonly (number | null)[]):
 export function columns(numbers: readonly (number | null)[], digits: number = 3): string {
   return numbers.map((value) => (value === null ? '–' : value.toFixed(digits)).padStart(10)).join('');
 }
-
-/** The time from the start of each side's process to the end of its first step, which includes any compilation. */
-export interface FirstSteps {
-  readonly firstStepSeconds: number;
-  readonly peerFirstStepSeconds: number | null;
-}
-
-export function describeFirstSteps({ firstStepSeconds, peerFirstStepSeconds }: FirstSteps): string {
-  const peer = peerFirstStepSeconds === null ? '' : `, and the peer's after ${peerFirstStepSeconds.toFixed(0)} s`;
-  return `Circlet's first step ended after ${firstStepSeconds.toFixed(0)} s${peer}.`;
-}

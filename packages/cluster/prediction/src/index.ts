@@ -5,5 +5,5 @@ export { canCompress, gradientMatrices } from './power-sgd.ts';
 export { type Help, predict, type Prediction } from './predict.ts';
 export { type Exchange, parseProfile, type StepProfile } from './profile.ts';
 export type { Scenario } from './scenario.ts';
-export { type MeasuredStep, secondsWaited, stepRecorder } from './record.ts';
+export { secondsWaited, stepRecorder } from './record.ts';
 export { timedQueue } from './timed-queue.ts';

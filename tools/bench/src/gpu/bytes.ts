@@ -4,28 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { byteCountEnvironment, type Installation, KERNEL_KINDS, kernelBytes, runOnNullGpu } from '@circlet/null-gpu';
-import type { OverrideValue } from '@circlet/recipe';
-import { columns } from '../report.ts';
+import { byteCountEnvironment, type Installation, kernelBytes, runOnNullGpu } from '@circlet/null-gpu';
+import { formatRecipe, type Recipe } from '@circlet/recipe';
+import { NUM_CLASSES } from '../recipes/families.ts';
 
 /** The bytes that one step's kernels read and write, by their kind. All of the update counts as `optimizer`. */
 export type StepBytes = Readonly<Record<string, number>>;
 
-const BATCH_SIZE = 128;
-const KINDS = [...KERNEL_KINDS, 'optimizer'];
-
-export const BYTE_VARIANTS: Readonly<Record<string, Record<string, OverrideValue>>> = {
-  default: {},
-  'xla=false': { xla: false },
-};
-
-/** Counts the second step of face-r100 in bf16 on one null GPU. */
-export async function countBytes(
-  installation: Installation,
-  numClasses: number,
-  overrides: Readonly<Record<string, OverrideValue>>,
-): Promise<StepBytes> {
-  const settings = { precision: 'bf16', 'batch.global': BATCH_SIZE, 'head.sharded': false, ...overrides };
+/** Counts the recipe's second step on one null GPU. */
+export async function countBytes(installation: Installation, recipe: Recipe): Promise<StepBytes> {
   const program = fileURLToPath(new URL('./counted-rank.js', import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), 'circlet-bytes-'));
   try {
@@ -33,7 +20,7 @@ export async function countBytes(
     const file = join(folder, 'stderr');
     const { exitCode } = await runOnNullGpu(
       installation,
-      ['sh', '-c', 'exec "$@" 2>"$0"', file, process.execPath, program, String(numClasses), JSON.stringify(settings)],
+      ['sh', '-c', 'exec "$@" 2>"$0"', file, process.execPath, program, formatRecipe(recipe)],
       { timing: true, computeCapability: '8.0', env: { CUDA_VISIBLE_DEVICES: '0', ...byteCountEnvironment(folder) } },
     );
     const log = readFileSync(file, 'utf8');
@@ -51,30 +38,10 @@ export async function countBytes(
   }
 }
 
-/** Counts the same step in eager PyTorch, by the same rule. Any build of PyTorch will do, as nothing is computed. */
-export async function countPeerBytes(
-  python: string,
-  numClasses: number,
-): Promise<{ readonly version: string; readonly bytes: StepBytes }> {
+/** Counts the kernels that `torch.compile` makes of the same step. It needs no GPU, as nothing is computed. */
+export async function countPeerBytes(python: string, recipe: Recipe): Promise<StepBytes> {
   const script = fileURLToPath(new URL('../../peers/torch_bytes.py', import.meta.url));
-  const { stdout } = await promisify(execFile)(python, [
-    '-B',
-    script,
-    `--batch=${BATCH_SIZE}`,
-    `--classes=${numClasses}`,
-  ]);
-  return JSON.parse(stdout) as { version: string; bytes: StepBytes };
-}
-
-/** Formats one column of gigabytes for each side. `peer` names the column that the totals are divided by. */
-export function bytesTable(sides: Readonly<Record<string, StepBytes>>, peer: string | null): string {
-  const totalOf = (bytes: StepBytes = {}): number => Object.values(bytes).reduce((sum, each) => sum + each, 0);
-  const line = (name: string, value: (bytes: StepBytes) => number): string =>
-    name.padEnd(22) + columns(Object.values(sides).map(value), 2);
-  return [
-    'GB read and written'.padEnd(22) + Object.keys(sides).reduce((text, name) => text + name.padStart(10), ''),
-    ...KINDS.map((kind) => line(kind, (bytes) => (bytes[kind] ?? 0) / 1e9)),
-    line('all', (bytes) => totalOf(bytes) / 1e9),
-    ...(peer === null ? [] : [line(`relative to ${peer}`, (bytes) => totalOf(bytes) / totalOf(sides[peer]))]),
-  ].join('\n');
+  const settings = JSON.stringify({ ...recipe, device: 'cpu', numClasses: NUM_CLASSES });
+  const { stdout } = await promisify(execFile)(python, ['-B', script, settings]);
+  return JSON.parse(stdout) as StepBytes;
 }

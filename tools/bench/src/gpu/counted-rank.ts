@@ -1,12 +1,12 @@
-// Runs two steps of face-r100 on the null GPU, and marks the second step's phases in TensorFlow's log:
-// node counted-rank.js NUM_CLASSES OVERRIDES_AS_JSON
+// Runs two steps of a recipe on the null GPU, and marks the second step's phases in TensorFlow's log:
+// node counted-rank.js RECIPE_AS_YAML
 import { type Group, memoryGroups } from '@circlet/collective';
-import { applyOverrides, type OverrideValue, parseRecipe, presetText, withBf16Buckets } from '@circlet/recipe';
+import { parseRecipe, withBf16Buckets } from '@circlet/recipe';
 import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, deferredCommitFlags } from '@circlet/training';
+import { NUM_CLASSES } from '../recipes/families.ts';
 
-const overrides = JSON.parse(process.argv[3] ?? '') as Record<string, OverrideValue>;
-const recipe = withBf16Buckets(applyOverrides(parseRecipe(presetText('face-r100')), overrides));
+const recipe = withBf16Buckets(parseRecipe(process.argv[2] ?? ''));
 // With one inter-op thread, the log has the ops in order.
 await using engine = tensorflowEngine(startRuntime({ intraOpThreads: 2, interOpThreads: 1 }));
 await using group = memoryGroups(1, { generation: 1 })[0] as Group;
@@ -14,7 +14,7 @@ await using trainer = createTrainer({
   engine,
   group,
   recipe,
-  numClasses: Number(process.argv[2]),
+  numClasses: NUM_CLASSES,
   numMicroBatches: 1,
   totalSteps: 1_000,
   stepsPerEpoch: 1_000,

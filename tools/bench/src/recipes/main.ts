@@ -1,27 +1,13 @@
-import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { numElements } from '@circlet/common';
-import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
+import { applyOverrides, type Recipe } from '@circlet/recipe';
 import { chooseGpus, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { buildNetwork } from '@circlet/training';
 import { readFlags, runBench } from '../command-line.ts';
 import { startLineProcess } from '../line-process.ts';
 import { columns } from '../report.ts';
+import { chosenRecipes, NUM_CLASSES, RECIPES_HELP } from './families.ts';
 import { type Hardware, type Speeds, TASKS, timeLaunch } from './time-launch.ts';
-
-const shipped = (name: string): Recipe => parseRecipe(presetText(name));
-
-/** There is one recipe for each family of network, and one more for ResNet50 with frozen batch norms. */
-const RECIPES: Readonly<Record<string, () => Recipe>> = {
-  // Its batch of 512 is meant for eight GPUs.
-  iresnet: () => applyOverrides(shipped('face-r100'), { 'batch.global': 64 }),
-  resnet50: () => shipped('paper/table4-market-r50-circle'),
-  retrieval: () => shipped('retrieval'),
-  pcb: () => shipped('paper/table4-market-pcb-softmax'),
-  mgn: () => shipped('paper/table4-market-mgn-circle'),
-  'bn-inception': () => shipped('paper/table5-cub-circle'),
-  vit: () => parseRecipe(readFileSync(join(import.meta.dirname, '../../src/recipes/vit.yaml'), 'utf8')),
-};
 
 const USAGE = `Times real launches of the shipped recipes in turn with the fastest PyTorch, which is eager or compiled. On a GPU, PyTorch
 also tries a CUDA graph of its whole step. Without one, Circlet runs on one worker and on two. A speedup above 1 means that Circlet is faster.
@@ -31,7 +17,7 @@ CUDA_VISIBLE_DEVICES chooses the GPU, and hides it if it is empty.
 
   --data=FOLDER       images with thousands of test images, such as Market-1501
   --peer-python=PATH  a Python with torch and numpy, built with CUDA for a GPU; torch.compile needs a C++ compiler
-  --recipes=A,B       some of ${Object.keys(RECIPES).join(', ')} (default: all)
+  --recipes=A,B       ${RECIPES_HELP}
   --precision=P       fp32 or bf16 (default: bf16 if the device has it, as for a user)
   --threads=N         the threads of each side on a CPU, which two workers share (default 2)
   --help              this text`;
@@ -39,7 +25,7 @@ CUDA_VISIBLE_DEVICES chooses the GPU, and hides it if it is empty.
 interface Options {
   readonly data: string;
   readonly python: string;
-  readonly names: readonly string[];
+  readonly recipes: ReadonlyMap<string, Recipe>;
   readonly precision: string | undefined;
   readonly threads: number;
 }
@@ -48,37 +34,26 @@ function parseOptions(args: readonly string[]): Options | null {
   const texts = ['data', 'peer-python', 'recipes', 'precision', 'threads'];
   const flags = readFlags(args, { texts, switches: [], usage: USAGE });
   if (flags === null) return null;
-  const names = flags.text('recipes')?.split(',') ?? Object.keys(RECIPES);
-  for (const name of names) if (!(name in RECIPES)) flags.problems.push(`--recipes does not know ${name}`);
+  const recipes = chosenRecipes(flags);
   for (const name of ['data', 'peer-python']) if (!flags.isSet(name)) flags.problems.push(`--${name} is required`);
   const threads = flags.count('threads', 2);
   flags.mustBeRight();
   return {
     data: resolve(flags.text('data') ?? ''),
     python: flags.text('peer-python') ?? '',
-    names,
+    recipes,
     precision: flags.text('precision'),
     threads,
   };
 }
 
-/** The peer's head has Market-1501's classes. */
-const NUM_CLASSES = 751;
-
 /** Prints a recipe's rows. PyTorch is timed before and after each launch, and idles during it. */
 async function timeRecipe(
   name: string,
+  recipe: Recipe,
   { data, python, threads }: Options,
   device: Hardware['device'],
-  precision: string,
 ): Promise<void> {
-  const source = {
-    'data.source': data,
-    'data.unseenEvery': 2,
-    'model.initialWeights': null,
-    'model.pretrainedOn': null,
-  };
-  const recipe = applyOverrides((RECIPES[name] as () => Recipe)(), { ...source, precision });
   const script = join(import.meta.dirname, '../../peers/torch_recipe.py');
   const settings = JSON.stringify({ ...recipe, threads, device, numClasses: NUM_CLASSES });
   await using peer = startLineProcess(`the peer of ${name}`, python, [script, settings]);
@@ -92,7 +67,7 @@ async function timeRecipe(
   let before = await timePeer();
   for (const workers of device === 'cpu' && threads > 1 ? [1, 2] : [1]) {
     const hardware = { device, workers, threads: device === 'cpu' ? Math.floor(threads / workers) : null };
-    const speeds: Speeds = await timeLaunch(recipe, hardware);
+    const speeds: Speeds = await timeLaunch(recipe, data, hardware);
     const after = await timePeer();
     for (const task of TASKS) {
       const [own, peers] = [speeds[task], ((before[task] ?? NaN) + (after[task] ?? NaN)) / 2];
@@ -111,5 +86,6 @@ await runBench(parseOptions, USAGE, async (options) => {
     `Images per second in ${precision}, on ${gpus[0]?.name ?? 'a CPU'}${hasNativeBf16(gpus) ? '' : ' without bf16'}`,
   );
   console.log('recipe        task        workers   Circlet   PyTorch   speedup  PyTorch is');
-  for (const name of options.names) await timeRecipe(name, options, gpus.length > 0 ? 'gpu' : 'cpu', precision);
+  for (const [name, recipe] of options.recipes)
+    await timeRecipe(name, applyOverrides(recipe, { precision }), options, gpus.length > 0 ? 'gpu' : 'cpu');
 });

@@ -24,16 +24,18 @@ export interface Hardware {
  * Launches a short run with a frozen start, and reads its speeds from its log. They include reading and augmenting the
  * images. The run is stopped when it announces the speed of its closing evaluation.
  */
-export async function timeLaunch(recipe: Recipe, { device, workers, threads }: Hardware): Promise<Speeds> {
+export async function timeLaunch(
+  recipe: Recipe,
+  data: string,
+  { device, workers, threads }: Hardware,
+): Promise<Speeds> {
   const { numWarmUp, numTimed } = STEPS[device];
   const numFrozen = recipe.losses[0]?.kind === 'pair-circle' ? 0 : numWarmUp + numTimed;
   const maxSteps = numFrozen + numWarmUp + numTimed;
   const folder = mkdtempSync(join(tmpdir(), 'circlet-recipes-'));
   const file = join(folder, 'recipe.yaml');
-  writeFileSync(
-    file,
-    formatRecipe(applyOverrides(recipe, { maxSteps, epochs: maxSteps, 'freezeBackbone.steps': numFrozen })),
-  );
+  const length = { maxSteps, epochs: maxSteps, 'freezeBackbone.steps': numFrozen };
+  writeFileSync(file, formatRecipe(applyOverrides(recipe, { ...length, 'data.source': data, 'data.unseenEvery': 2 })));
   const flags = {
     recipe: file,
     device,

@@ -37,10 +37,8 @@ const HEAD_REPEATS = 4;
 
 export async function measureStep(task: MeasureTask, numSteps: number): Promise<Measurement> {
   const size = task.numNodes * task.perNode;
-  await using ranks = await startRanks(new URL('./measured-rank.js', import.meta.url), size, task, {
-    addresses: Array.from({ length: size }, (_, rank) => `127.0.0.${1 + Math.floor(rank / task.perNode)}`),
-    on: (_rank, command, args) => [command, ...args],
-  });
+  const addresses = Array.from({ length: size }, (_, rank) => `127.0.0.${1 + Math.floor(rank / task.perNode)}`);
+  await using ranks = await startRanks(new URL('./measured-rank.js', import.meta.url), addresses, task);
   const processes = ranks.ready as readonly { readonly pid: number; readonly roles: Record<string, Role> }[];
   const run = (part: Part, repeats = 1): Promise<Record<string, unknown>[]> => ranks.ask(`${part} ${repeats}`);
 
