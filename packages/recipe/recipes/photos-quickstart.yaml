@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../recipe.schema.json
 name: photos-quickstart
 description: Retrieval of your own photos with a small network, on classes never seen in training.
-# `launch --data=PHOTOS` trains this recipe. It has the network and the training of emoji-quickstart, with an augmentation
-# that was chosen on photos of groceries and of faces (docs/benchmarks.md#augmenting-photos).
+# `launch --data=PHOTOS` trains this recipe. It has the network and the training of emoji-quickstart, but keeps the
+# colours, which tell many products apart. Flips and shifts did best on validation classes of groceries and of faces.
 model:
   backbone: iresnet
   depth: 10

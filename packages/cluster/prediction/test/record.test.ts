@@ -1,6 +1,7 @@
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { type MeasuredStep, parseProfile, stepRecorder } from '../src/index.ts';
+import { parseProfile, stepRecorder } from '../src/index.ts';
+import type { MeasuredStep } from '../src/record.ts';
 
 const facts = {
   name: 'small',
