@@ -22,13 +22,14 @@ interface CacheEntry<T> {
   readonly build: () => Promise<T>;
   readonly isWorthKeeping: (value: T) => boolean;
   readonly isUsable?: (value: T) => Promise<boolean>;
+  readonly onStored?: (() => void) | undefined;
 }
 
 /**
  * Returns a stored value, or else builds and stores it while other processes that need it wait. A cache that is damaged
  * or cannot be written only costs the time to build the value. An entry is removed after a month without a use.
  */
-export async function cachedValue<T>({ path, build, isWorthKeeping, isUsable }: CacheEntry<T>): Promise<T> {
+export async function cachedValue<T>({ path, build, isWorthKeeping, isUsable, onStored }: CacheEntry<T>): Promise<T> {
   let rejectedDigest = '';
   const read = async (): Promise<{ value: T } | null> => {
     const entry = await readEntry<T>(path, rejectedDigest).catch(() => null);
@@ -51,7 +52,7 @@ export async function cachedValue<T>({ path, build, isWorthKeeping, isUsable }: 
   await rm(path, { force: true }).catch(ignore);
   if (isWorthKeeping(value)) {
     await removeUnused(dirname(path)).catch(ignore);
-    await writeEntry(path, value).catch(warnOfCache);
+    await writeEntry(path, value).then(onStored, warnOfCache);
   }
   return value;
 }

@@ -28,6 +28,8 @@ export interface RunEntry<T> {
   readonly isWorthKeeping: (value: T) => boolean;
   /** Has the last word on a stored value. `isOfRun` says whether it is this run's, or as fresh as a new one. */
   readonly isUsable?: (value: T, isOfRun: boolean) => Promise<boolean>;
+  /** Is called once a newly built value is on the disk, where other processes find it. */
+  readonly onStored?: () => void;
 }
 
 /** Keeps the results of a run's passes over its data, on this host. */
@@ -57,7 +59,7 @@ export class RunCache {
     this.#reads = reads;
   }
 
-  async get<T>({ format, key, build, isWorthKeeping, isUsable }: RunEntry<T>): Promise<T> {
+  async get<T>({ format, key, build, isWorthKeeping, isUsable, onStored }: RunEntry<T>): Promise<T> {
     const path = entryPath(this.#folder, format, [CIRCLET_VERSION, hostname(), key]);
     const skipBefore = this.#reads?.lastSkip();
     // A value that lacks an image because of the disk must not outlive this process.
@@ -73,6 +75,7 @@ export class RunCache {
         const isOfRun = entry.builtMs >= this.#startMs || (await this.#isListed(path, entry.checksum));
         return (await isUsable?.(entry.value, isOfRun)) ?? isOfRun;
       },
+      onStored,
     });
     if (isKept(value)) this.#checksums.set(path, checksum);
     if (this.#isAdopted) await this.adopt();

@@ -59,30 +59,25 @@ export function cacheSlot(descriptor: number, numImages: number, imageBytes: num
 export async function openHostCache(run: RunCache, key: unknown, numBytes: number): Promise<number | null> {
   const name = `circlet-images-${run.identify(key)}`;
   if (numBytes < MIN_SHARED_BYTES) return openMemoryFile(name);
-  let descriptor: number | null = null;
-  const entry = { format: 'images-1', key };
+  const cache = { descriptor: null as number | null, isShared: false };
   await run.get({
-    ...entry,
+    format: 'images-1',
+    key,
     build() {
-      descriptor = openMemoryFile(name);
-      return Promise.resolve(`/proc/${process.pid}/fd/${descriptor}`);
+      cache.descriptor = openMemoryFile(name);
+      return Promise.resolve(`/proc/${process.pid}/fd/${cache.descriptor}`);
     },
     isWorthKeeping: () => true,
     isUsable(path) {
-      descriptor = maybeOpenNamed(path, name);
-      return Promise.resolve(descriptor !== null);
+      cache.descriptor = maybeOpenNamed(path, name);
+      cache.isShared = cache.descriptor !== null;
+      return Promise.resolve(cache.isShared);
     },
+    onStored: () => (cache.isShared = true),
   });
-  if (numBytes <= DEFAULT_CACHE_BYTES) return descriptor;
   // If the other workers cannot find the cache, as with a read-only home folder, each would fill a large one of its own.
-  const published = await run.get<string | null>({
-    ...entry,
-    build: () => Promise.resolve(null),
-    isWorthKeeping: () => false,
-    isUsable: () => Promise.resolve(true),
-  });
-  if (published !== null) return descriptor;
-  if (descriptor !== null) closeSync(descriptor);
+  if (cache.isShared || numBytes <= DEFAULT_CACHE_BYTES) return cache.descriptor;
+  if (cache.descriptor !== null) closeSync(cache.descriptor);
   return null;
 }
 
