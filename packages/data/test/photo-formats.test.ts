@@ -116,6 +116,16 @@ describe('a large JPEG', () => {
     }
   });
 
+  it.each([1, 3, 6, 8])(
+    'has the bits of libvips, which shrinks it before it turns it (orientation %i)',
+    async (orientation) => {
+      const file = await enlarged(1283, 797).withMetadata({ orientation }).jpeg().toBuffer();
+      const expected = sharp(file).autoOrient().resize(24, 24, { fit: 'fill', kernel: 'cubic' });
+      const pixels = await decodeImage(file, shape, { kernel: 'pil-bicubic', fit: 'fill', shrinkOnLoad: true });
+      expect(differences(pixels, await expected.raw().toBuffer()).max).toBe(0);
+    },
+  );
+
   it('is halved beyond 67 megapixels, and a box still selects the same region', async () => {
     const file = await enlarged(10_400, 6500).jpeg({ optimiseCoding: false }).toBuffer();
     const pixels = await decodePixels(file);
