@@ -45,7 +45,7 @@ export function classLevelOf(text: string | number): ClassLevel {
 
 /** Warns if `--class-level` cannot apply to a data set. Pass the user's flag, not a level from a model's recipe. */
 export function unusedLevelWarnings(dataset: ImageDataset, requested: string | number = 'auto'): string[] {
-  if (requested === 'auto' || dataset.isByFolders === true) return [];
+  if (requested === 'auto' || dataset.isByFolders === true || dataset.usesClassLevel === true) return [];
   const remedy =
     dataset.items.length > 0 && dataset.locate(0).kind === 'prepared'
       ? 'Prepare the folders again with that flag'

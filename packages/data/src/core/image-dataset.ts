@@ -17,6 +17,8 @@ export interface ImageDataset extends Dataset {
   readonly tables?: readonly string[];
   /** Whether the classes are folders, so that `classLevel` applies. */
   readonly isByFolders?: boolean;
+  /** Whether `classLevel` has decided if equal person numbers in two splits are one person. */
+  readonly usesClassLevel?: boolean;
   /** `Item.sourceIndex` indexes these names of cameras or emoji vendors. The list may be empty. */
   readonly sources: readonly string[];
   /** Whether the data is in a published benchmark's format. Its protocol then scores copies like any other image. */

@@ -168,17 +168,22 @@ async function openByKind(source: string, options: OpenDatasetOptions): Promise<
   if (resolvedKind === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
   const isBenchmark = BENCHMARK_KINDS.includes(resolvedKind as DatasetKind);
   return withDecoding(
-    withPersonNumbers(isBenchmark ? { ...dataset, isBenchmark } : dataset, resolvedKind, options),
+    withPersonNumbers(isBenchmark ? { ...dataset, isBenchmark } : dataset, source, resolvedKind, options),
     decodingOf(resolvedKind as DatasetKind, readerVersion),
   );
 }
 
 /** Applies a re-ID benchmark's numbering to the labels that come from paths or from a table. */
-function withPersonNumbers(dataset: ImageDataset, kind: string, options: OpenDatasetOptions): ImageDataset {
-  const { readerVersion = READER_VERSION, allowLooseImages = false, unknownLabels } = options;
+function withPersonNumbers(
+  dataset: ImageDataset,
+  path: string,
+  kind: string,
+  options: OpenDatasetOptions,
+): ImageDataset {
+  const { readerVersion = READER_VERSION, allowLooseImages = false, unknownLabels, classLevel } = options;
   const isOwnFormat = labelSourceOf(dataset) === 'its own format' && !kind.startsWith('market1501');
   if (readerVersion < 6 || allowLooseImages || isOwnFormat) return dataset;
-  return withSplitsApart(unknownLabels === 'keep' ? dataset : withoutDistractorClass(dataset));
+  return withSplitsApart(unknownLabels === 'keep' ? dataset : withoutDistractorClass(dataset), path, classLevel);
 }
 
 /** These are published benchmarks, whose scores are comparable only if images are decoded as their own code does. */

@@ -2,7 +2,15 @@ import { execSync } from 'node:child_process';
 import { join } from 'node:path';
 import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { countTrainedClasses, openDataset, type OpenDatasetOptions, splitDataset } from '../../src/index.ts';
+import { distinctImages } from '../../src/copies/index.ts';
+import {
+  countTrainedClasses,
+  keyedRandom,
+  openDataset,
+  type OpenDatasetOptions,
+  splitDataset,
+  unusedLevelWarnings,
+} from '../../src/index.ts';
 import { ignoresOwnCamera, queryCoverage } from '../../src/internal.ts';
 import { labelsOf, tree } from '../support/trees.ts';
 
@@ -75,6 +83,36 @@ describe('person numbers', () => {
       await open(splits.map((split) => `${split}/0000/1.jpg`)),
     ];
     expect(datasets.map(numLeaked)).toEqual([0, 0, 1, 1]);
+  });
+
+  const MARKET_FOLDERS = ['bounding_box_train', 'query', 'bounding_box_test'];
+  const numbered = (trained: number[], tested: number[], folders = MARKET_FOLDERS): string[] =>
+    folders.flatMap((folder, at) =>
+      (at === 0 ? trained : tested).map((person) => `${folder.replace('N', `${person}`)}/000${person}_c${at}_0001.jpg`),
+    );
+
+  it.each<[string, string[], number]>([
+    ['from 0', numbered(range(4), range(9)), 4],
+    ['from 1, with a person missing', numbered([1, 2, 4, 5], [1, 2, 3, 4]), 3],
+    ['in a folder for each person', numbered(range(4), range(4), ['train/N', 'query/N', 'gallery/N']), 4],
+  ])("need --class-level if both splits count them %s under Market-1501's names", async (_what, paths, numShared) => {
+    await expect(open(paths)).rejects.toThrow(
+      failure('CIRCLET_DATA_LAYOUT', '--class-level=last', '--class-level=name'),
+    );
+    const ways = [{ classLevel: 'last' }, { classLevel: 'name' }, { readerVersion: 5 }] as const;
+    const datasets = await Promise.all(ways.map((options) => open(paths, options)));
+    expect(datasets.map(numLeaked)).toEqual([0, numShared, numShared]);
+    expect(datasets[0]!.classes).toEqual(datasets[0]!.classes.map(() => expect.stringMatching(/^(train|test)\/\d+$/)));
+    expect(datasets.slice(0, 2).flatMap((dataset) => unusedLevelWarnings(dataset, 'last'))).toEqual([]);
+  });
+
+  it.each<[string, string[], number]>([
+    ['the splits take turns', numbered([2, 4, 6, 8], [1, 3, 5, 7]), 0],
+    ['a few test people were trained', numbered([1, 2, 3, 4, 5, 6], [5, 6, 7, 8]), 2],
+    ['the files have other names', splits.flatMap((split) => range(4).map((at) => `${split}/${at}/1.jpg`)), 4],
+  ])('are one person in all splits if %s', async (_what, paths, numShared) => {
+    const datasets = [await open(paths), await open(paths, { classLevel: 'last' })];
+    expect(datasets.map(numLeaked)).toEqual([numShared, numShared]);
   });
 
   const market = (folder: string, ...people: string[]): string[] =>
@@ -150,4 +188,22 @@ it("refuses VehicleID's folder with a command that makes its table", async () =>
     'image/0000001.jpg 7 train',
     'image/0000002.jpg 9 test',
   ]);
+});
+
+it.each([
+  [['query', 'gallery'], 0, 1],
+  [['test', 'test'], 1, undefined],
+])('leaves a copy out unless the queries are given: %j', async (splits, numLeftOut, numMapped) => {
+  const picture = (seed: number): Buffer => {
+    const random = keyedRandom(seed);
+    return Buffer.concat([Buffer.from('P5 16 16 255\n'), Buffer.from(range(256).map(() => random.below(256)))]);
+  };
+  const files = {
+    [`${splits[0]}/a/1.pgm`]: picture(1),
+    [`${splits[1]}/a/2.pgm`]: picture(1),
+    [`${splits[1]}/b/1.pgm`]: picture(2),
+  };
+  await using folder = await tree([], files);
+  const { leftOut, copyOf } = await distinctImages(await openDataset(folder.path));
+  expect([leftOut.size, copyOf?.size]).toEqual([numLeftOut, numMapped]);
 });

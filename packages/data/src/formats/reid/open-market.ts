@@ -23,7 +23,8 @@ const DISTRACTOR_FOLDER = 'images';
 /**
  * Opens Market-1501, DukeMTMC-reID or another re-ID data set in their layout: the folders `bounding_box_train`, `query`
  * and `bounding_box_test`, with person and camera in each file name. Class names are like `train/0002` and `test/0001`,
- * but a number that occurs in both is one person. Junk (person −1) is skipped. Distractors (person 0) stay in the
+ * but a number that occurs in both is one person, unless `withSplitsApart` separates them.
+ * Junk (person −1) is skipped. Distractors (person 0) stay in the
  * gallery as the class `test/0000`. Source: JDAI-CV/fast-reid fastreid/data/datasets/market1501.py, dukemtmcreid.py.
  *
  * @throws FormatError for a missing folder or a name outside the scheme; DataUnreadableError, OutsideLinkError
