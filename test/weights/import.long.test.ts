@@ -52,7 +52,7 @@ it('refuses to add or drop a layer, and names the settings that add none', async
     new Map([...pytorchTensors(whole, 'torchvision'), classifier('fc.0.weight', 128), classifier('fc.2.weight', 9)]),
     {},
   );
-  await expect(importWeights({ ...flags, set })).rejects.toThrow(usageError('fc.0.weight', 'ONNX'));
+  await expect(importWeights({ ...flags, set })).rejects.toThrow(usageError('fc.0.weight', '--drop-unused', 'ONNX'));
   rmSync(weights);
   await writeSafetensors(weights, pytorchTensors(whole, 'torchvision'), { format: 'pt' });
   await expect(importWeights(flags)).rejects.toThrow(usageError(`--set=${set.join(' --set=')}`));

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readModelMetadata, writeSafetensors } from '@circlet/checkpoint';
 import { formatRecipe, parseRecipe } from '@circlet/recipe';
@@ -8,6 +8,10 @@ import { buildNetwork } from '@circlet/training/network';
 import { expect, it, vi } from 'vitest';
 import { exportModel } from '../../apps/coordinator/src/cli/commands/export.ts';
 import { convertWeights } from '../../apps/coordinator/src/operations/import-weights.ts';
+import { pytorchTensors } from '../../packages/runtime/weights/test/support/pytorch-tensors.ts';
+
+// The trial on test pictures would start a worker, and changes nothing in the model.
+vi.mock('../../apps/coordinator/src/cluster/processes/worker-program.ts', () => ({ runInWorker: () => null }));
 
 const recipeWith = (keys: string): string => `
 name: small
@@ -43,4 +47,20 @@ it('states what an export needs, and imports it into no other network', async ()
   writeFileSync(at('other.yaml'), recipeWith('lastStride: 2, stemPool: ceil'));
   const flags = { weights, recipe: at('other.yaml'), out: at('imported'), names: 'auto' };
   await expect(convertWeights(flags, vi.fn())).rejects.toThrow(usageError('--set=model.lastStride=1'));
+});
+
+it("takes a code base's settings, and drops a head only on request", async () => {
+  await using folder = await temporaryFolder();
+  const at = (name: string): string => join(folder.path, name);
+  writeFileSync(at('small.yaml'), recipeWith('lastStride: 1'));
+  const network = buildNetwork(parseRecipe(recipeWith('lastStride: 1')).model);
+  const head = ['head.0', 'head.2'].map(
+    (layer) => [`${layer}.weight`, { shape: [64, 64], values: new Float32Array(64 * 64) }] as const,
+  );
+  await writeSafetensors(at('theirs'), new Map([...pytorchTensors(network, 'fast-reid'), ...head]), {});
+  const flags = { weights: at('theirs'), recipe: at('small.yaml'), out: at('imported'), names: 'auto' };
+  await expect(convertWeights(flags, vi.fn())).rejects.toThrow(usageError('head.0.weight', '--drop-unused'));
+  const { description } = await convertWeights({ ...flags, dropUnused: true }, vi.fn());
+  expect(description).toContain('does not use head.0.weight');
+  expect(parseRecipe(readFileSync(at('imported/recipe.yaml'), 'utf8')).model.stemPool).toBe('ceil');
 });

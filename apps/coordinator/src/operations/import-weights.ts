@@ -48,6 +48,7 @@ export interface ImportFlags
   readonly out: string;
   /** The naming scheme of the file's tensors, or `auto` to detect it. */
   readonly names: string;
+  readonly dropUnused?: boolean;
 }
 
 /** A converted model in the cache keeps the warning of `tryModel` in this file, so that every use repeats it. */
@@ -99,12 +100,13 @@ export async function convertWeights(
   const ageNote = weightsNote(locateModel(source));
   if (ageNote !== null) log('note', ageNote);
   assertStatedNetwork(file.metadata, recipe.model, flags);
-  const [invented, dropped] = [weights.inventedTensors(matched), isBare ? weights.droppedTensors(file, matched) : []];
+  const dropped = isBare && flags.dropUnused !== true ? weights.droppedTensors(file, matched) : [];
   if (dropped.length > 0) {
     throw new UsageError(
-      `--weights: the recipe's network has no place for ${weights.listOf(dropped)}, so it may give other embeddings than the file's. Export the whole network as ONNX, or save the state_dict of only the modules that make the embedding.`,
+      `--weights: the recipe's network has no place for ${weights.listOf(dropped)}, so it may give other embeddings than the file's. If they serve only training, as MoCo's head does, pass --drop-unused. Otherwise export the whole network as ONNX.`,
     );
   }
+  const invented = weights.inventedTensors(matched);
   if (invented.length > 0) {
     throw new UsageError(
       `--weights: the file lacks ${weights.listOf(invented)}, so the embeddings would not be its own. ${withoutNewLayers(recipe.model, invented)}, or train the new layers with: ${commandLine('launch')} --pretrained=${flags.weights}`,

@@ -29,6 +29,7 @@ export const command: Command<ImportFlags> = {
       help: 'Naming scheme of the tensors: insightface, torchvision, timm, transformers, fast-reid, pretrainedmodels, dinov2 or circlet; auto detects it',
       default: 'auto',
     },
+    { name: 'drop-unused', help: 'Leave out a head that the recipe’s network has no place for, such as MoCo’s' },
     ...PRETRAINED_FLAGS,
     { name: 'image-size', value: 'N|HxW', help: 'Size in pixels to which images are resized' },
     ...FACE_FLAGS,
