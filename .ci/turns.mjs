@@ -117,7 +117,10 @@ const GROUPS = {
     tests: ['test/systems/packed.*', 'test/systems/forced.*'],
     code: ['packages/circlet', 'packages/common/src/system'],
   },
-  exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx'] },
+  exporters: {
+    tests: ['test/onnx/models.long.*', 'test/weights/code-bases.long.*'],
+    code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx', 'packages/runtime/weights/src'],
+  },
   paper: { tests: ['test/e2e/paper-recipes.long.*'], code: ['packages/recipe/recipes', 'packages/loss/src'] },
   convergence: {
     tests: ['packages/loss/test/example.long.*', 'tools/bench/test/convergence.long.*'],
