@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
-import { CIRCLET_VERSION } from '@circlet/common';
+import { CIRCLET_VERSION, styleFor } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
 import { guardFolder } from '@circlet/common/internal/files';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
@@ -21,6 +21,7 @@ import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
 import { prepare } from '../src/cli/commands/prepare.ts';
+import { formatStatus } from '../src/cli/output/status-text.ts';
 import * as dashboard from '../src/cluster/dashboard/live-run.ts';
 import { readState } from '../src/cluster/failover/state-file.ts';
 import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
@@ -32,6 +33,7 @@ import * as locks from '../src/cluster/run-folder/run-lock.ts';
 import { readStatus } from '../src/cluster/run-folder/status-file.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 import { readRunFacts } from '../src/cluster/status/run-facts.ts';
+import { summarize } from '../src/cluster/status/run-summary.ts';
 import * as downloads from '../src/cluster/storage/download-run.ts';
 import * as metrics from '../src/cluster/telemetry/metrics.ts';
 import * as tracking from '../src/cluster/telemetry/mlflow/track-run.ts';
@@ -277,6 +279,34 @@ it.each(['disk', 'bucket'])('keeps a chosen candidate on a %s, when more trainin
   expect(readFileSync(join(kept, 'model.safetensors'), 'utf8')).toBe('chosen');
   expect(readFileSync(join(kept, 'recipe.yaml'), 'utf8')).toContain('name: tiny');
   expect(job.said).toContainEqual(naming(` ${kept}`));
+});
+
+it('says how many queries a score leaves out, in the status, the metrics and the dashboard, also after a resume', async () => {
+  await stoppedRun({});
+  const router = vi.spyOn(routing, 'messageRouter');
+  const flags = { resume: at('parent'), runDir: at('parent') };
+  const job = start(flags);
+  await job.until(() => started.length > 0);
+  const { observer, live, metrics: served } = router.mock.calls[0]![0];
+  const scores = [{ name: 'recallAt1', value: 0.5, margin: 0 }];
+  const conventions = ['leftOut: 3 of the 9 queries have no match, and are not scored'];
+  const body = { step: 20, what: 'unseen', scores, conventions, numImages: 6, numClasses: 3 };
+  observer.message({ kind: 'evaluation', body });
+  live.message('a', { kind: 'evaluation', body });
+  served.evaluation(body);
+  const shownBy = ({ feed }: dashboard.LiveRun): unknown => {
+    const told: string[] = [];
+    feed.subscribe((json) => told.push(json))[Symbol.dispose]();
+    return JSON.parse(told[0]!);
+  };
+  expect(shownBy(live)).toMatchObject({ state: { leftOutQueries: 3 } });
+  expect(await served.registry.metrics()).toMatch(/^circlet_validation_left_out_queries\S* 3$/m);
+  await job[Symbol.asyncDispose]();
+  const summary = summarize({ run: at('parent'), facts: readRunFacts(at('parent')) });
+  expect(formatStatus(summary, styleFor({}, {}))).toContain('queries left out: 3');
+  await using resumed = start(flags);
+  await resumed.until(() => started.length > 1);
+  expect(shownBy(router.mock.calls[1]![0].live)).toMatchObject({ state: { leftOutQueries: 3 } });
 });
 
 it('gives up on a folder that stays away, but only when nothing is left to do but save the model', async () => {

@@ -40,6 +40,8 @@ export interface EvaluateResult {
   readonly recallAt1?: number;
   readonly map?: number;
   readonly mapAtR?: number;
+  /** The retrieval metrics leave out this many queries, which have no match. */
+  readonly numLoneQueries?: number;
   /** The threshold that `saveThreshold` stored. */
   readonly savedThreshold?: Threshold;
   /** The lines that the command prints, with everything that was skipped or assumed. */

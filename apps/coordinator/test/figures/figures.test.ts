@@ -110,6 +110,11 @@ describe('the data of the figures', () => {
     const facts = figureFacts(plan, { states: [], losses: [] }, new Map(runs));
     expect(facts.robustness[0]?.lines.map(({ points }) => points)).toEqual([[{ value: 80, recallAt1: 0.61 }], []]);
     expect(facts.robustness[0]?.rawPixels).toBe(0.327);
+    const partial = new Map(runs.map(([name, run]) => [name, { ...run, leftOutQueries: 3 }]));
+    expect(figureFacts(plan, facts.gradients, partial).facts).toEqual([
+      ...facts.facts,
+      { name: 'Queries left out', value: '3' },
+    ]);
     const [pairs, classes] = facts.balance;
     expect(pairs?.runs.map(({ name, isCircle }) => [name, isCircle])).toEqual([
       ['Triplet, m 0.3', false],

@@ -81,6 +81,24 @@ describe('coordinator:report', () => {
     expect(page).not.toContain('<code>seed</code>');
   });
 
+  it('says how many queries a score leaves out, for one run and for each of several', async () => {
+    using partial = await trainedRun();
+    using whole = await trainedRun({ name: 'whole' });
+    const stored = JSON.parse(readFileSync(join(partial.folder, 'report.json'), 'utf8')) as object;
+    partial.write('report.json', JSON.stringify({ ...stored, conventions: ['leftOut: 37 of the 90 queries'] }));
+    const out = join(dirname(partial.folder), 'page');
+    const pageOf = async (...runs: { folder: string }[]): Promise<string> => {
+      await report(
+        { out },
+        runs.map(({ folder }) => folder),
+      );
+      return readFileSync(join(out, 'index.html'), 'utf8');
+    };
+    expect(await pageOf(partial)).toContain('queries left out: 37');
+    expect(await pageOf(partial, whole)).toMatch(/Queries left out.*<td>37<\/td>/s);
+    expect(await pageOf(whole)).not.toMatch(/queries left out/i);
+  });
+
   it('takes runs/*, which has runs/latest and what is no run', async () => {
     using run = await trainedRun();
     using stderr = vi.spyOn(process.stderr, 'write').mockImplementation(() => true);

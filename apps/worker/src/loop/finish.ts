@@ -3,7 +3,7 @@ import { CheckpointWriteError, type LocalCheckpoint } from '@circlet/checkpoint'
 import { isStorageOutage, messageOf } from '@circlet/common';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
-import { type ControlBodies, SELECTION } from '@circlet/protocol';
+import { type ControlBodies, LEFT_OUT, SELECTION } from '@circlet/protocol';
 import { copyState } from '@circlet/training';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
@@ -229,7 +229,7 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   const dataset = { ...test.dataset, copyOf: chosen.copyOf };
   const threshold = calibrateOnImages(dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
   const evaluation = {
-    ...scoresMessage('unseen', step, withSelectionNote(context, chosen, choice.candidates.length), split),
+    ...scoresMessage('unseen', step, withSelectionNote(context, chosen, choice), split),
     ...(threshold !== null && { threshold: { json: JSON.stringify(threshold) } }),
     ...(choice.candidates.length > 0 && { choice: choiceMessage(choice) }),
   };
@@ -245,7 +245,11 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   return evaluation;
 }
 
-function withSelectionNote({ recipe }: FinishContext, scores: HeldOutScores, numCandidates: number): HeldOutScores {
-  const note = `Other images chose the model, by ${METRIC_NAMES[metricOf(recipe.validation)]}`;
-  return numCandidates > 1 ? { ...scores, conventions: { ...scores.conventions, [SELECTION]: note } } : scores;
+function withSelectionNote({ recipe }: FinishContext, scores: HeldOutScores, choice: Choice): HeldOutScores {
+  const leftOut = choice.winner?.scores.conventions[LEFT_OUT];
+  const coverage = leftOut === undefined ? '' : `. Among them, ${leftOut}`;
+  const note = `Other images chose the model, by ${METRIC_NAMES[metricOf(recipe.validation)]}${coverage}`;
+  return choice.candidates.length > 1
+    ? { ...scores, conventions: { ...scores.conventions, [SELECTION]: note } }
+    : scores;
 }

@@ -26,6 +26,8 @@ export {
   hasTrainedClasses,
   COPIES,
   LEFT_OUT,
+  noteOf,
+  numLeftOut,
   SCORE_NAMES,
   SAMPLE,
   SELECTION,

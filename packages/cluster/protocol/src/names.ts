@@ -32,7 +32,11 @@ export const SCORE_NAMES = [
 export const TRAINED_CLASSES = 'trainedClasses';
 
 export function hasTrainedClasses(conventions: readonly string[]): boolean {
-  return conventions.some((line) => line.startsWith(`${TRAINED_CLASSES}:`));
+  return noteOf(conventions, TRAINED_CLASSES) !== undefined;
+}
+
+export function noteOf(conventions: readonly string[], name: string): string | undefined {
+  return conventions.find((line) => line.startsWith(`${name}: `))?.slice(`${name}: `.length);
 }
 
 /** A note with this name says which images chose the model. */
@@ -41,8 +45,12 @@ export const SELECTION = 'selection';
 /** A note with this name says which copies of images were left out of the scores. */
 export const COPIES = 'copies';
 
-/** A note with this name says how many queries the scores leave out. */
+/** A note with this name begins with the number of queries that the scores leave out. */
 export const LEFT_OUT = 'leftOut';
+
+export function numLeftOut(conventions: readonly string[]): number {
+  return Number.parseInt(noteOf(conventions, LEFT_OUT) ?? '0');
+}
 
 /** This convention says that only a sample of the images was scored. */
 export const SAMPLE = 'sample';

@@ -55,6 +55,8 @@ export interface RunFacts {
   readonly threshold?: Threshold | null;
   /** Sentences that say how the metrics were computed. */
   readonly conventions: readonly string[];
+  /** The scores leave out this many queries, which have no match. */
+  readonly leftOutQueries?: number;
   readonly work: WorkFacts;
   readonly history: ClusterHistory;
   /** The data for the embedding plots, or null if it has not been computed. */

@@ -254,7 +254,8 @@ export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun
   };
 }
 
-function scoreOf({ scores }: RunFacts): string {
+function scoreOf({ scores, leftOutQueries }: RunFacts): string {
   const recallAt1 = scores?.['recallAt1'];
-  return recallAt1 === undefined ? 'not evaluated' : `Recall@1 ${recallAt1.toFixed(3)}`;
+  const leftOut = leftOutQueries ? `, queries left out: ${leftOutQueries}` : '';
+  return recallAt1 === undefined ? 'not evaluated' : `Recall@1 ${recallAt1.toFixed(3)}${leftOut}`;
 }

@@ -85,10 +85,11 @@ function stepText({ step, totalSteps }: RunSummary): string | null {
   return step === null ? null : `${step}${totalSteps === null ? '' : ` of ${totalSteps}`}`;
 }
 
-function scoreText({ on, step, values }: RunSummary['scores'][number]): string {
+function scoreText({ on, step, values, leftOutQueries = 0 }: RunSummary['scores'][number]): string {
   const shown = Object.entries(values).flatMap(([name, value]) => {
     const heading = on === 'verification' ? name : SCORE_HEADINGS[name];
     return heading === undefined || value === null ? [] : `${heading} ${formatScore(value)}`;
   });
-  return `${shown.join(', ')} (${on}, step ${step})`;
+  const leftOut = leftOutQueries === 0 ? '' : `, queries left out: ${leftOutQueries}`;
+  return `${shown.join(', ')} (${on}, step ${step}${leftOut})`;
 }

@@ -8,7 +8,7 @@ import {
   thinnedSeries,
   type WorkerFacts,
 } from '@circlet/dashboard';
-import type { ControlBodies, ControlMessage } from '@circlet/protocol';
+import { type ControlBodies, type ControlMessage, numLeftOut } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { memberOf, ranksOf } from '../membership/members.ts';
@@ -93,6 +93,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   let epoch = 0;
   /** The Recall@1 of a baseline that uses each image's pixels as its embedding. */
   let rawPixels: number | null = null;
+  let leftOutQueries = earlier?.leftOutQueries ?? 0;
   /** The latest example queries with their nearest neighbours, which the gallery shows. */
   let { retrievals } = earlier?.plots ?? NO_PLOTS;
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;
@@ -148,6 +149,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     get rawPixels() {
       return rawPixels;
     },
+    get leftOutQueries() {
+      return leftOutQueries;
+    },
     get timeline() {
       return timelines.latest;
     },
@@ -200,9 +204,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     hasValidationClasses ||= what === 'validation';
     // The curve shows one set of images, and raw pixels are scored only on the held-out (`unseen`) ones.
     if (what === 'raw-pixels' && !hasValidationClasses) rawPixels = metric('recallAt1');
-    else if (what === (hasValidationClasses ? 'validation' : 'unseen'))
+    else if (what === (hasValidationClasses ? 'validation' : 'unseen')) {
       scores.push({ step, recallAt1: metric('recallAt1'), recallAt8: metric('recallAt8'), mapAtR: metric('mapAtR') });
-    feed.touch('scores', 'rawPixels');
+      leftOutQueries = numLeftOut(evaluation.conventions);
+    }
+    feed.touch('scores', 'rawPixels', 'leftOutQueries');
   };
   const onEvent = (event: string, fields: Readonly<Record<string, unknown>>, step: number, timeMs: number): void => {
     const description = eventLog.record(event, fields, step);

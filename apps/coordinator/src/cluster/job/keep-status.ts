@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { replaceFileSync, writeWhole } from '@circlet/common';
 import { lacksRoom, writeFileSync } from '@circlet/common/internal/files';
+import { numLeftOut } from '@circlet/protocol';
 import { type PrefixLock, runBucket } from '@circlet/storage';
 import { rateNow } from '../output/rate-meter.ts';
 import { ifMeasured } from '../run-folder/step-time.ts';
@@ -140,7 +141,8 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
     for (const evaluation of Object.values(evaluations)) {
       const on = SHOWN_SCORES[evaluation.what];
       const values = Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
-      if (on !== undefined) scores.set(on, { on, step: evaluation.step, values });
+      const leftOutQueries = numLeftOut(evaluation.conventions);
+      if (on !== undefined) scores.set(on, { on, step: evaluation.step, values, leftOutQueries });
     }
     for (const member of members) hostNames.add(member.join.host);
     const numWorkers = countByHost(membership.state, (member) => isWorking(membership.state, member));

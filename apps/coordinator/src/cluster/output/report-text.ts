@@ -6,6 +6,7 @@ import {
   COPIES,
   hasTrainedClasses,
   LEFT_OUT,
+  noteOf,
   REFUSED_FILE,
   SAMPLE,
   SELECTION,
@@ -100,8 +101,8 @@ function scoreLines(report: Report, style: Style): string[] {
   if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(columns, rawPixels, margins?.rawPixels)));
   // These footnotes cover class overlap, missing queries, confidence intervals, subsampling, duplicates and the choice of the model.
   for (const name of [TRAINED_CLASSES, LEFT_OUT, 'margins', SAMPLE, COPIES, SELECTION]) {
-    const note = report.conventions.find((line) => line.startsWith(`${name}: `));
-    if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
+    const note = noteOf(report.conventions, name);
+    if (note !== undefined) lines.push('', `${note}.`);
   }
   if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
   return [...lines, ...behindBaselines(report).flatMap((remark) => ['', style.warning(remark)])];

@@ -1,7 +1,7 @@
 import { duration, progressBar, progressDisplay, type ProgressStream, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
-import { type ControlBodies, hasTrainedClasses, LEFT_OUT } from '@circlet/protocol';
+import { type ControlBodies, hasTrainedClasses, LEFT_OUT, noteOf } from '@circlet/protocol';
 import { describeEvent, type Fields } from './event-text.ts';
 import { type Estimate, rateMeter } from './rate-meter.ts';
 import { formatReport } from './report-text.ts';
@@ -148,7 +148,7 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
   const stepSubject = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
   const modelSubject = choice === undefined ? stepSubject : 'The chosen model';
   const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : modelSubject;
-  const leftOut = conventions.find((line) => line.startsWith(`${LEFT_OUT}: `))?.slice(`${LEFT_OUT}: `.length);
+  const leftOut = noteOf(conventions, LEFT_OUT);
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).${leftOut === undefined ? '' : ` ${leftOut}.`}`;
 }
 

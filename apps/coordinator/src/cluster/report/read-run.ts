@@ -6,6 +6,7 @@ import { readTextFile, UsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import { phaseWords } from '@circlet/dashboard';
 import { MAX_PROFILE_BYTES, parseProfile } from '@circlet/prediction';
+import { numLeftOut } from '@circlet/protocol';
 import { MAX_RECIPE_BYTES, missingWeights, parseStoredRecipe, withoutGraph } from '@circlet/recipe';
 import type { Curves, RunFacts, WorkFacts } from '@circlet/report';
 import { ifMeasured, listParts } from '../run-folder/step-time.ts';
@@ -91,6 +92,7 @@ export function readRun(run: string): RunFacts {
     lastVerification: report?.lastVerification,
     threshold: thresholdOfModel(model.path) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
+    leftOutQueries: numLeftOut(report?.conventions ?? []),
     work: workOf(report, curveHistory, runJson?.resumedFrom != null),
     history: clusterHistory(withSteps(events, steps), startedMs),
     summary: readSummary(folder),

@@ -65,7 +65,12 @@ export interface JobStatus {
   readonly stepTime?: StepTime | null | undefined;
   readonly stepTimeSpan?: 'recent' | 'all jobs' | undefined;
   /** The latest scores on the `validation` classes, the `verification` sets and the `held-out` classes. */
-  readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
+  readonly scores: readonly {
+    on: string;
+    step: number;
+    values: Readonly<Record<string, number | null>>;
+    leftOutQueries?: number | undefined;
+  }[];
   /** The number of connected workers of each host that has had one. */
   readonly hosts: readonly { name: string; workers: number }[];
   /** The number of workers that the run should have, and how many of them it lacks. Earlier releases did not write it. */
@@ -116,7 +121,14 @@ const JOB_STATUS = z.object({
   recentSecondsLeft: FIGURE.optional(),
   stepTime: STEP_TIME.nullable().optional(),
   stepTimeSpan: z.enum(['recent', 'all jobs']).optional(),
-  scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
+  scores: z.array(
+    z.object({
+      on: z.string(),
+      step: z.number(),
+      values: z.record(z.string(), FIGURE),
+      leftOutQueries: z.number().optional(),
+    }),
+  ),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
   workers: z.object({ wanted: z.number(), missing: z.number() }).optional(),
   saveFailure: z.string().nullable().optional(),

@@ -1,4 +1,4 @@
-import { type ControlBodies, SCORE_NAMES, SIMILARITY_QUANTILES, STEP_PHASES } from '@circlet/protocol';
+import { type ControlBodies, numLeftOut, SCORE_NAMES, SIMILARITY_QUANTILES, STEP_PHASES } from '@circlet/protocol';
 import { MAX_VERIFICATION_SETS } from '@circlet/recipe';
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
@@ -127,6 +127,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'Latest value of each validation metric, on the validation images or else the held-out ones, from 0 to 1.',
     ['score'],
   );
+  const leftOut = gauge(
+    'circlet_validation_left_out_queries',
+    'Queries without a match, which circlet_validation_score leaves out.',
+  );
   const accuracies = gauge(
     'circlet_verification_accuracy',
     'Latest accuracy on each verification set that --validate-on names, from 0 to 1.',
@@ -212,7 +216,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     collapsed: (isCollapsed) => collapsed.set(Number(isCollapsed)),
     batchSkipped: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
-    evaluation({ what, scores: values }) {
+    evaluation({ what, scores: values, conventions }) {
       if (what === 'verification') {
         accuracies.reset();
         values.slice(0, MAX_VERIFICATION_SETS).forEach(({ name, value }) => accuracies.set({ set: name }, value));
@@ -221,6 +225,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
       hasValidationClasses ||= what === 'validation';
       if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
+      leftOut.set(numLeftOut(conventions));
     },
   };
 }

@@ -1,5 +1,5 @@
 import { flattenRecipe } from '@circlet/common/internal';
-import type { ControlMessage } from '@circlet/protocol';
+import { type ControlMessage, numLeftOut } from '@circlet/protocol';
 import { type Recipe, withoutGraph } from '@circlet/recipe';
 import type { Report } from '../output/report.ts';
 import { stepRate } from '../output/step-rate.ts';
@@ -12,7 +12,8 @@ export interface StepScalars {
   readonly scalars: Readonly<Record<string, number>>;
 }
 
-export type FinalReport = Pick<Report, 'steps' | 'scores' | 'threshold'> & Partial<Pick<Report, 'modelStep'>>;
+export type FinalReport = Pick<Report, 'steps' | 'scores' | 'threshold'> &
+  Partial<Pick<Report, 'modelStep' | 'conventions'>>;
 
 export type Hyperparameters = Readonly<Record<string, string | number | boolean>>;
 
@@ -29,19 +30,25 @@ export function scalarsOf({ kind, body }: ControlMessage): StepScalars | null {
     return { group: 'train', step: body.step + 1, scalars };
   }
   if (kind !== 'evaluation') return null;
-  const { what, step, scores, threshold } = body;
+  const { what, step, scores, threshold, conventions } = body;
   const scalars = Object.fromEntries(scores.map(({ name, value }) => [name, value]));
   if (what === 'verification') return { group: what, step, scalars };
   // `unseen` means the held-out images. Only the final evaluation has a similarity threshold. It may use other images
   // or earlier weights than the validations, so it has a group of its own.
   const isValidation = (what === 'validation' || what === 'unseen') && threshold === undefined;
-  return isValidation ? { group: 'validation', step, scalars } : null;
+  return isValidation ? { group: 'validation', step, scalars: withLeftOut(scalars, conventions) } : null;
 }
 
-export function finalScalars({ steps, scores, threshold }: FinalReport): StepScalars | null {
+export function finalScalars({ steps, scores, threshold, conventions = [] }: FinalReport): StepScalars | null {
   if (scores === null) return null;
   const { value = NaN, falseAcceptRate = NaN, falseRejectRate = NaN } = threshold ?? {};
-  return { group: 'final', step: steps, scalars: { ...scores, threshold: value, falseAcceptRate, falseRejectRate } };
+  const scalars = { ...withLeftOut(scores, conventions), threshold: value, falseAcceptRate, falseRejectRate };
+  return { group: 'final', step: steps, scalars };
+}
+
+function withLeftOut(scores: StepScalars['scalars'], conventions: readonly string[]): StepScalars['scalars'] {
+  const leftOutQueries = numLeftOut(conventions);
+  return leftOutQueries === 0 ? scores : { ...scores, leftOutQueries };
 }
 
 /** Returns a recipe's values under the keys that `--set` takes, such as `losses.0.gamma`. */

@@ -16,8 +16,10 @@ export function figureFacts(
 ): FigureFacts {
   const planned = new Map(plan.runs.map((run) => [run.name, run]));
   const [first] = runs.values();
+  const facts = (first?.facts ?? []).filter(({ name }) => !PER_RUN_SETTINGS.has(name));
+  if (first?.leftOutQueries) facts.push({ name: 'Queries left out', value: String(first.leftOutQueries) });
   return {
-    facts: (first?.facts ?? []).filter(({ name }) => !PER_RUN_SETTINGS.has(name)),
+    facts,
     gradients,
     robustness: plan.sweeps.map((sweep) => sweepOf(sweep, runs)),
     balance: plan.panels.map(({ level, runs: names }) => ({

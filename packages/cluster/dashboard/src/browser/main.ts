@@ -55,7 +55,7 @@ const panel = (parts: readonly Part[], show: (state: PageState) => void): Panel 
 // `rawPixels` is the baseline Recall@1 without a network. `ring` draws the all-reduce ring, whose links are `edges`.
 const panels: readonly Panel[] = [
   panel(
-    ['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'],
+    ['run', 'status', 'workers', 'steps', 'scores', 'rawPixels', 'leftOutQueries'],
     headline(() => isLost),
   ),
   panel(['run', 'status'], buttons.show),

@@ -202,6 +202,8 @@ export interface LiveState {
   readonly verifications: readonly VerificationRow[];
   /** The baseline Recall@1 of comparing images by their pixels, or null if it was not measured. */
   readonly rawPixels: number | null;
+  /** The latest of `scores` leave out this many queries, which have no match. */
+  readonly leftOutQueries: number;
   readonly timeline: StepTimelineFacts | null;
   readonly gallery: GalleryFacts | null;
 }

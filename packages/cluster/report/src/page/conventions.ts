@@ -28,7 +28,7 @@ const SENTENCES: readonly (readonly [start: string, sentence: string])[] = [
 ];
 
 /** The texts of these conventions are sentences already. */
-const WHOLE_SENTENCE = /^(?:trainedClasses|selection|copies|margins): /;
+const WHOLE_SENTENCE = /^(?:trainedClasses|leftOut|selection|copies|margins): /;
 
 /** Lists how the metrics were computed, with one sentence for each convention. */
 export function conventionItems(conventions: readonly string[]): Markup[] {

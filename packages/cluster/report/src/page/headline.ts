@@ -34,11 +34,12 @@ export function figures(run: RunFacts): Markup {
     ...(pretrained === null ? [] : [`pretrained ${score(pretrained['recallAt1'])}`]),
     ...(rawPixels === null ? [] : [`raw pixels ${score(rawPixels['recallAt1'])}`]),
   ];
+  const leftOut = run.leftOutQueries ? `, queries left out: ${run.leftOutQueries}` : '';
   const entries: readonly (readonly [string, string, string])[] = [
     [
       'Recall@1',
       score(scores?.['recallAt1'], run.margins?.scores?.['recallAt1']),
-      baselines.join(', ') || 'on held-out images',
+      (baselines.join(', ') || 'on held-out images') + leftOut,
     ],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
     ['Loss', formatNumber(lastLoss), 'in the last steps'],

@@ -93,11 +93,13 @@ export function sweepSection(runs: readonly RunFacts[], numShown: number): Marku
     isShown ? [{ name, cellOf }] : [];
   const hasHeldOut = runs.some(({ scores }) => scores !== null);
   const hasForks = runs.some(({ forkedFrom }) => forkedFrom !== undefined);
+  const hasLeftOut = runs.some(({ leftOutQueries = 0 }) => leftOutQueries > 0);
   const columns = [
     ...sweptKeys(runs, MAX_KEY_COLUMNS).map(({ name, values }) => column(name, (run) => values[runs.indexOf(run)])),
     ...SHOWN_SCORES.map((name) =>
       column(SCORE_NAMES[name] ?? name, (run) => score(run.scores?.[name], run.margins?.scores?.[name]), hasHeldOut),
     ),
+    column('Queries left out', (run) => run.scores && String(run.leftOutQueries ?? 0), hasLeftOut),
     ...verificationSets(runs).map((name) => column(name, (run) => accuracyCell(run, name))),
     column('Scored images', (run) => (setOf.has(run) ? `set ${setOf.get(run)}` : null), isMixed),
     column('Code', ({ codeHash }) => codeHash, new Set(runs.map(({ codeHash }) => codeHash)).size > 1),

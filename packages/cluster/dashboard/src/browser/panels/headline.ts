@@ -68,11 +68,9 @@ export function headline(isLost: () => boolean): (page: PageState) => void {
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
     showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
-    showFigure(
-      'Recall@1',
-      score(recall),
-      live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`,
-    );
+    const baseline = live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`;
+    const leftOut = live.leftOutQueries === 0 ? '' : `, queries left out: ${integer(live.leftOutQueries)}`;
+    showFigure('Recall@1', score(recall), baseline + leftOut);
     showFigure(
       'Images per second',
       figure(status.imagesPerSecond ?? last('imagesPerSecond')),
