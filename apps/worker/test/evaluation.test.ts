@@ -6,7 +6,7 @@ import { tensorflowEngine } from '@circlet/tensorflow';
 import { testRuntime } from '@circlet/testing/runtime';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
-import { embedOnAllRanks } from '../src/loop/evaluation.ts';
+import { embedOnAllRanks, scoreFeatures } from '../src/loop/evaluation.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 describe('embedItems', () => {
@@ -108,6 +108,17 @@ describe('scoreUnseen', () => {
 
   it('excludes nothing when cameras are unknown', async () => {
     expect(await recallOf(partOf)).toBe(1);
+  });
+
+  it("gets the copies of a run's given queries", async () => {
+    tensorflowEngine(testRuntime());
+    const items = persons.map((classIndex, index) => ({ id: `${index}`, classIndex, ...partOf(index) }));
+    const distinct = () => Promise.resolve({ leftOut: new Set(), copyOf: new Map([[1, 0]]), note: null });
+    const trainer = { embed: (features: Float32Array) => Promise.resolve(features) };
+    const context = { trainer, recipe: { model: { embeddingDimension: 2 } } };
+    const features = { embeddings_ND, items_N: Int32Array.from(items.keys()) };
+    const images = { dataset: { items }, items: features.items_N, distinct };
+    expect(await scoreFeatures(context as never, images as never, features)).toMatchObject({ recallAt1: 0 });
   });
 
   it("ignores a query's own copy in the gallery, and refuses a score that misses most queries", async () => {
