@@ -11,13 +11,11 @@ import { usageError } from '@circlet/testing/matchers';
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
+import * as workerProgram from '../../apps/coordinator/src/cluster/processes/worker-program.ts';
 import { convertWeights } from '../../apps/coordinator/src/operations/import-weights.ts';
 
 // CIRCLET_EXPORT_PYTHON names a Python with the packages that code_bases.py lists. CIRCLET_TEST_INSIGHTFACE may name a checkout.
 const { CIRCLET_EXPORT_PYTHON: python = '', CIRCLET_TEST_INSIGHTFACE: insightface } = process.env;
-
-// The trial on test pictures would start a worker, and changes nothing in the model.
-vi.mock('../../apps/coordinator/src/cluster/processes/worker-program.ts', () => ({ runInWorker: () => null }));
 
 const RESNET18 = ['model.backbone=resnet18', 'model.embeddingDimension=512'];
 const NETWORKS: [name: string, recipe: string, set: string[]][] = [
@@ -46,6 +44,8 @@ describe.skipIf(python === '')('an imported network', () => {
   });
 
   it.each(NETWORKS)("of %s embeds pixels as that code's own forward pass does", async (name, recipe, set) => {
+    // The trial on test pictures would start a worker, and changes nothing in the model.
+    using _trial = vi.spyOn(workerProgram, 'runInWorker').mockResolvedValue(null);
     const { size, pixels, embeddings } = JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8')) as Record<
       'size' | 'pixels' | 'embeddings',
       number[]

@@ -7,11 +7,9 @@ import { usageError } from '@circlet/testing/matchers';
 import { buildNetwork } from '@circlet/training/network';
 import { expect, it, vi } from 'vitest';
 import { exportModel } from '../../apps/coordinator/src/cli/commands/export.ts';
+import * as workerProgram from '../../apps/coordinator/src/cluster/processes/worker-program.ts';
 import { convertWeights } from '../../apps/coordinator/src/operations/import-weights.ts';
 import { pytorchTensors } from '../../packages/runtime/weights/test/support/pytorch-tensors.ts';
-
-// The trial on test pictures would start a worker, and changes nothing in the model.
-vi.mock('../../apps/coordinator/src/cluster/processes/worker-program.ts', () => ({ runInWorker: () => null }));
 
 const recipeWith = (keys: string): string => `
 name: small
@@ -50,6 +48,8 @@ it('states what an export needs, and imports it into no other network', async ()
 });
 
 it("takes a code base's settings, and drops a head only on request", async () => {
+  // The trial on test pictures would start a worker, and changes nothing in the model.
+  using _trial = vi.spyOn(workerProgram, 'runInWorker').mockResolvedValue(null);
   await using folder = await temporaryFolder();
   const at = (name: string): string => join(folder.path, name);
   writeFileSync(at('small.yaml'), recipeWith('lastStride: 1'));

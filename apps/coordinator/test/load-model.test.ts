@@ -2,20 +2,18 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { usageError } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
+import * as modelProcess from '../src/cluster/processes/model-process.ts';
 import { loadModel } from '../src/operations/load-model.ts';
 
-vi.mock('../src/cluster/processes/model-process.ts', () => ({
-  startModelProcess: () => ({
+it('embeds the bytes that each call was given, although their buffer is filled again', async () => {
+  using _start = vi.spyOn(modelProcess, 'startModelProcess').mockResolvedValue({
     info: { sha256: 'a' },
     async call({ images }: { images: Uint8Array[] }) {
       await nextTurn();
       return images.map((image) => Float32Array.of(image.at(-1)!));
     },
     close: () => Promise.resolve(),
-  }),
-}));
-
-it('embeds the bytes that each call was given, although their buffer is filled again', async () => {
+  } as never);
   await using model = await loadModel({ model: 'model', device: 'cpu' });
   const frame = Buffer.alloc(4);
   const embeddings = await Promise.all([1, 2, 3].map((person) => model.embed(frame.fill(person))));
