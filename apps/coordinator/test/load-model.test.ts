@@ -14,7 +14,7 @@ it('embeds the bytes that each call was given, although their buffer is filled a
     },
     close: () => Promise.resolve(),
   } as never);
-  await using model = await loadModel({ model: 'model', device: 'cpu' });
+  await using model = await loadModel({ model: 'model', device: 'cpu' } as never);
   const frame = Buffer.alloc(4);
   const embeddings = await Promise.all([1, 2, 3].map((person) => model.embed(frame.fill(person))));
   expect(embeddings.map((embedding) => [...embedding])).toEqual([[1], [2], [3]]);
