@@ -14,9 +14,11 @@ import {
   MAX_RECIPE_BYTES,
   type OverrideValue,
   overrideWritten,
+  paperNames,
   parseRecipe,
   parseStoredRecipe,
   parseWrittenRecipe,
+  presetNames,
   presetText,
   type Recipe,
   type WrittenRecipe,
@@ -76,9 +78,9 @@ export function recipeText(name: string): string {
   return isBuiltInRecipe(name) ? presetText(name) : readTextFile('a recipe', name, MAX_RECIPE_BYTES);
 }
 
-/** A file of that name comes before a built-in recipe. */
+/** A built-in recipe comes before a file of its name, which `./` reaches. */
 export function isBuiltInRecipe(name: string): boolean {
-  return !pathExists(name) || !statSync(name).isFile();
+  return [...presetNames, ...paperNames()].includes(name) || !pathExists(name) || !statSync(name).isFile();
 }
 
 /**
