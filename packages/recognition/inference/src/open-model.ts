@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { checkpointFolder, DETECTOR_FILE } from '@circlet/checkpoint';
 import {
   asPlainFile,
@@ -78,7 +78,7 @@ export async function findModelOfEmbeddings(
 
 /**
  * Works like {@link findModelOfEmbeddings}, for queries against them. The folder of a run that has trained on then still
- * stands for its model file, if that has made the embeddings.
+ * stands for its model file, or for one that it has kept in `chosen/`, if that has made the embeddings.
  */
 export async function findModelOfQueries(
   fileOrFolder: string,
@@ -86,10 +86,16 @@ export async function findModelOfQueries(
   storedHash: string | undefined,
 ): Promise<FoundModel> {
   const { source, newer } = locateModel(fileOrFolder);
-  if (source === newer && storedHash !== undefined) {
-    const path = join(fileOrFolder, 'model.safetensors');
-    const saved = openFiles({ source: path, path, checkpoint: null, recipeFile: locateModel(path).recipeFile }, flags);
-    if (hasHash(saved.recipe, await readEmbeddingTensors(saved), storedHash)) return saved;
+  const run = basename(fileOrFolder) === 'model.safetensors' ? dirname(fileOrFolder) : fileOrFolder;
+  const chosen = globSync('chosen/step-*/model.safetensors', { cwd: run });
+  if (storedHash !== undefined && (source === newer || chosen.length > 0)) {
+    for (const path of ['model.safetensors', ...chosen].map((name) => join(run, name)).filter(existsSync)) {
+      const saved = openFiles(
+        { source: path, path, checkpoint: null, recipeFile: locateModel(path).recipeFile },
+        flags,
+      );
+      if (hasHash(saved.recipe, await readEmbeddingTensors(saved), storedHash)) return saved;
+    }
   }
   return findModelOfEmbeddings(fileOrFolder, flags, storedHash);
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCheckpoint, writeSafetensors } from '@circlet/checkpoint';
@@ -43,6 +43,14 @@ it('finds the model that has filled an index, although its run has trained on', 
   expect(await sourceFor(modelHash(recipe, tensors))).toBe(file);
   expect(await sourceFor(modelHash(recipe, later))).toContain(checkpoint);
   expect(await sourceFor()).toBe(checkpoint);
+
+  // The run then ends, and keeps its earlier choice.
+  const chosen = join(run, 'chosen/step-000010');
+  for (const name of ['recipe.yaml', 'model.safetensors']) cpSync(join(run, name), join(chosen, name));
+  rmSync(file);
+  await writeSafetensors(file, later, { step: '20' });
+  expect(await sourceFor(modelHash(recipe, tensors))).toBe(join(chosen, 'model.safetensors'));
+  expect([await sourceFor(modelHash(recipe, later)), await sourceFor()]).toEqual([file, file]);
 });
 
 it('covers the plugin that defines the backbone and its local imports, and no other plugin', async () => {
