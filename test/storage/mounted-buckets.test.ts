@@ -4,13 +4,12 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
-import { bucketLimitOf, replaceOutput, workingPathOf } from '@circlet/common/internal';
+import { bucketLimitOf, publishFolder, replaceOutput, workingPathOf } from '@circlet/common/internal';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { failure, usageError } from '@circlet/testing/matchers';
 import { refuseCall } from '@circlet/testing/refused-calls';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { prepare } from '../../apps/coordinator/src/cli/commands/prepare.ts';
-import { assertReplaceable } from '../../apps/coordinator/src/cluster/report/report-folder.ts';
 import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
 import { provisionalCopy } from '../../apps/coordinator/src/cluster/storage/working-copy.ts';
@@ -42,6 +41,12 @@ it.each([
 ] as const)('a folder where %s gives %s is a bucket that cannot: %s', (call, code, limit) => {
   refuseCall(call, code, bucket);
   expect([bucketLimitOf(join(bucket, 'new/run')), fs.readdirSync(bucket)]).toEqual([limit, []]);
+});
+
+it.each(['appendFileSync', 'renameSync'] as const)('one passing fault of %s makes no bucket', (call) => {
+  let numCalls = 0;
+  refuseCall(call, 'EIO', bucket, () => numCalls++ === 0);
+  expect([bucketLimitOf(bucket), numCalls]).toEqual([null, 2]);
 });
 
 it('a bucket that deletes nothing is refused', () => {
@@ -118,15 +123,28 @@ it('prepare takes an empty folder that another process is just trying', async ()
 });
 
 it.each(['.probe-list.txt', 'photos.tar.001.partial', 'x.json.12.partial'])(
-  'a report does not take %s for a temporary file',
-  (name) => {
-    for (const left of ['cmc.png.circlet-7.partial', `.probe-${randomUUID()}-renamed`])
-      fs.writeFileSync(join(bucket, left), 'a');
-    assertReplaceable(bucket, false);
+  'prepare does not take %s for a temporary file',
+  async (name) => {
     fs.writeFileSync(join(bucket, name), 'mine');
-    expect(() => assertReplaceable(bucket, false)).toThrow(usageError(name));
+    await expect(prepareInBucket()).rejects.toThrow(failure('CIRCLET_DATA_PREPARE', name));
+    fs.renameSync(join(bucket, name), join(bucket, 'cmc.png.circlet-7.partial'));
+    fs.writeFileSync(join(bucket, `.probe-${randomUUID()}-renamed`), 'a');
+    expect(await prepareInBucket()).toBe(0);
   },
 );
+
+it('a run uploads its own files, and a person’s stay when its working folder is replaced', async () => {
+  const open = async () => (await withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true)).runDir;
+  const folder = await open();
+  await publishFolder(join(folder, 'report'), 'report', (draft) => fs.writeFileSync(join(draft, 'index.html'), 'a'));
+  const mine = ['secrets.yaml', 'report/notes.txt'];
+  for (const name of ['coordinator.log', ...mine]) fs.writeFileSync(join(folder, name), 'text');
+  await runMirror(folder, bucket).saveAll();
+  expect(filesIn(bucket).toSorted()).toEqual(['circlet-report.sha256', 'coordinator.log', 'index.html']);
+  await open();
+  expect(fs.existsSync(folder)).toBe(false);
+  expect(filesIn(join(folder, '..')).toSorted()).toEqual(['notes.txt', 'secrets.yaml']);
+});
 
 it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {
   const open = () => withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true);

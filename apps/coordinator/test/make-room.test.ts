@@ -57,6 +57,7 @@ it.each<[string, Saved, number[]]>([
     { more: 'checkpoints: { keepEveryEpochs: 1 }', progress: () => ({ clock: { stepOffset: 1 } }) },
     [2, 5, 6],
   ],
+  ['one with a person’s file', { spoil: () => writeFileSync(pathOf(2, 'model.onnx'), 'mine') }, [2, 6]],
   ['those that a resume has spared', { progress: () => ({ sparedSteps: [2] }) }, [2, 6]],
   ['the best', { more: WITH_BEST, progress: bestOf([1, 3]) }, [3, 6]],
   [

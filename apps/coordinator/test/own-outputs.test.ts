@@ -1,9 +1,22 @@
-// Each command may replace its own earlier output, and nothing else.
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+// Each command replaces its own earlier output. Any other file stays, or moves aside.
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { writeSafetensors } from '@circlet/checkpoint';
 import { EXIT } from '@circlet/common';
+import { onFolderWarning } from '@circlet/common/internal/folders';
 import { parseRecipe } from '@circlet/recipe';
 import { failure } from '@circlet/testing/matchers';
 import { firstInTest } from '@circlet/testing/cases';
@@ -39,6 +52,10 @@ async function expectKept(file: string, line: string): Promise<void> {
   await expect(circlet(line)).rejects.toThrow(failure({}, at(file)));
   expect(readFileSync(at(file)).equals(before)).toBe(true);
 }
+
+/** Returns the texts of the files of that name which have moved aside. */
+const movedAside = (file: string): string[] =>
+  globSync(join(dirname(at(file)), 'earlier-*', basename(file))).map((path) => readFileSync(path, 'utf8'));
 
 function put(file: string, text: string): void {
   mkdirSync(dirname(at(file)), { recursive: true });
@@ -78,62 +95,82 @@ const REPEATABLE = [
 ] as const;
 
 describe('an output', () => {
-  it.each(REPEATABLE)('replaces its own %s, but not that of a person', async (file, line) => {
+  it.each(REPEATABLE)('replaces its own %s, and moves an edited one aside', async (file, line) => {
     await circlet(line);
     await circlet(line);
-    put(file, 'mine');
-    await expectKept(file, line);
+    expect(movedAside(file)).toEqual([]);
+    appendFileSync(at(file), 'mine');
+    const warn = vi.fn();
+    using _warnings = onFolderWarning(warn);
+    await circlet(line);
+    expect(movedAside(file)).toEqual([expect.stringMatching(/mine$/)]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(at(file))]]);
+  });
+
+  it('replaces its own file with other contents, and needs no companion for that', async () => {
+    mkdirSync(at('single'));
+    for (const flags of ['', ' --fold']) await circlet(`${EXPORT}=onnx --out=@single/a.onnx${flags}`);
+    expect(readdirSync(at('single'))).toEqual(['a.onnx']);
+  });
+
+  it('shares a folder with outputs of other kinds', async () => {
+    for (const format of ['tfjs', 'savedmodel']) await circlet(`${EXPORT}=${format} --out=@both`);
+    expect(readdirSync(at('both'))).toEqual(expect.arrayContaining(['model.json', 'saved_model.pb']));
   });
 
   it.each([
-    ['shards/group1-shard1of1.bin', `${EXPORT}=tfjs --out=@shards`],
     ['project/recipe.yaml', `${IMPORT} --out=@project`],
-    ['plots/cat.png', `${REPORT} --out=@plots`],
-    ['drawings/cat.svg', `${REPORT} --out=@drawings`],
     ['data/notes.txt', 'synthesize --recipe=paper/table5-cub-circle --out=@data'],
-    ['notes.json', 'launch --recipe=@tiny.yaml --data=@photos --device=cpu --run-dir=@run --trace=@notes.json'],
     [
       'my.token',
       'serve --recipe=@tiny.yaml --data=@photos --run-dir=@run --bind=tcp://127.0.0.1:7000 --token-file=@my.token',
     ],
-    ['figures/gradients.json', 'figures --device=cpu --skip-training --out=@figures'],
-    ['parts.csv', 'evaluate --model=@model --protocol=megaface --workers=2 --curve=@parts.csv'],
-  ])('keeps a person’s %s', async (file, line) => {
+  ])('is refused for a person’s %s', async (file, line) => {
     put(file, 'mine');
     await expectKept(file, line);
   });
 
-  // A worker writes these, and prints its own refusal.
+  // A worker writes these.
   it.each([
     ['results.csv', 'evaluate --model=@model --data=@photos --protocol=verification --threads=1 --curve=@results.csv'],
     ['found.html', 'search --model=@model --index=@photos --query=@photos --threads=1 --gallery=@found.html'],
     ['labels.html', 'inspect @photos --sheet=@other.jpg --model=@model --threads=1 --gallery=@labels.html'],
-  ])('replaces its own %s, but not that of a person', async (file, line) => {
-    for (const repeated of firstInTest(0, [line, line])) await circlet(repeated);
+  ])('moves a person’s %s aside, and replaces its own', async (file, line) => {
     put(file, 'mine');
-    await circlet(line, EXIT.USAGE);
-    expect(readFileSync(at(file), 'utf8')).toBe('mine');
+    for (const repeated of firstInTest(1, [line, line])) await circlet(repeated);
+    expect(movedAside(file)).toEqual(['mine']);
   });
 
-  it('keeps its own page once a person has edited it', async () => {
-    const line = `${EXPORT}=tfjs --page --out=@edited`;
-    await circlet(line);
-    appendFileSync(at('edited/index.html'), '<p>Ask me about this model.</p>');
-    await expectKept('edited/index.html', line);
+  it('deletes only the plots that its list names, even in a copy of the folder', async () => {
+    using plain = await trainedRun();
+    rmSync(join(plain.folder, 'history.json'));
+    await circlet(`${REPORT} --out=@original`);
+    cpSync(at('original'), at('plots'), { recursive: true });
+    cpSync(at('plots/loss.svg'), at('plots/for-the-paper.svg'));
+    appendFileSync(at('plots/loss.png'), 'mine');
+    await circlet(`report ${plain.folder} --skip-embeddings --out=@plots`);
+    expect(readdirSync(at('plots'))).toEqual(['circlet-report.sha256', 'for-the-paper.svg', 'index.html', 'loss.png']);
+  });
+
+  it('moves the page of an earlier release aside, which has no list', async () => {
+    put('old/index.html', '<!doctype html><title>Circlet report</title>');
+    await circlet(`${REPORT} --out=@old`);
+    expect(movedAside('old/index.html')).toHaveLength(1);
   });
 
   it('keeps what a person has put into the report of a run that trains on', async () => {
     using resumed = await trainedRun();
-    const reports = (): string[] => readdirSync(resumed.folder).filter((name) => /^report(?!\.json)/.test(name));
-    const withdraw = (): boolean => withdrawScores(runDirectoryAt(resumed.folder, null, () => new Date()));
+    const moved = (): string[] => globSync('earlier-*/report/*', { cwd: resumed.folder }).map((path) => basename(path));
+    const withdraw = () => withdrawScores(runDirectoryAt(resumed.folder, null, () => new Date()));
     await circlet(`report ${resumed.folder} --skip-embeddings`);
-    withdraw();
-    expect(reports()).toEqual([]);
+    await withdraw();
+    expect([existsSync(join(resumed.folder, 'report')), moved()]).toEqual([false, []]);
     await circlet(`report ${resumed.folder} --skip-embeddings`);
     resumed.write('report/notes.txt', 'mine');
-    withdraw();
-    expect(reports()).toEqual([expect.stringMatching(/^report-/)]);
-    expect(readFileSync(join(resumed.folder, reports().join(), 'notes.txt'), 'utf8')).toBe('mine');
+    appendFileSync(join(resumed.folder, 'report/loss.svg'), 'mine');
+    symlinkSync(at('photos'), join(resumed.folder, 'report/photos'), 'junction');
+    await withdraw();
+    expect([moved().toSorted(), readdirSync(at('photos/c0')).length]).toEqual([['loss.svg', 'notes.txt', 'photos'], 4]);
   });
 
   it('keeps the model, and an export that the model was fine-tuned from', async () => {

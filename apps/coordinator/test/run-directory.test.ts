@@ -6,6 +6,7 @@ import {
   readFileSync,
   readlinkSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -98,6 +99,9 @@ describe('createRunDirectory', () => {
         ['checkpoints/.step-000001.replaced-7/state.json', true],
         ['model.safetensors', true],
         ['notes.partial/todo.txt', true],
+        ['backup/recipe.yaml', true],
+        ['pretrained/mine.pth', true],
+        ['pretrained/model.safetensors', false],
         ['checkpoints/.step-000001.partial-7/model.safetensors', false],
       ])('holds a result with %s: %s', (file, isKept) => {
         const run = createRunDirectory({ root: '', path: join(base, path), recipeName: 'x', now });
@@ -108,6 +112,13 @@ describe('createRunDirectory', () => {
       });
     },
   );
+
+  it.each(['data', 'recipe.yaml'])('keeps a folder in which a person has made the link %s', (name) => {
+    const run = create();
+    symlinkSync(base, join(run.path, name), 'junction');
+    run.discardIfEmpty();
+    expect(readdirSync(run.path)).toEqual([name]);
+  });
 
   it('leaves an existing folder of runs alone', () => {
     mkdirSync(join(base, 'runs'));

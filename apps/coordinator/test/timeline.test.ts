@@ -52,11 +52,11 @@ interface Drawn {
 }
 
 describe('the timeline of a run', () => {
-  it('is in Chrome’s trace format, a process for each rank and a thread for each track, on the coordinator’s clock', () => {
+  it('is in Chrome’s trace format, a process for each rank and a thread for each track, on the coordinator’s clock', async () => {
     const timeline = runTimeline({ path: undefined, numSteps: 10 });
     timeline.add('b', traceOf(3, 777_000));
     timeline.add('a', traceOf(3, -5));
-    const file = timeline.write(folder, [member('b', 1), member('a', 0)]);
+    const file = await timeline.write(folder, [member('b', 1), member('a', 0)]);
     expect(file).toBe(join(folder, 'trace.json'));
     const { traceEvents, otherData } = JSON.parse(readFileSync(file ?? '', 'utf8')) as Drawn;
     expect(otherData.uncertaintyMs['1']).toBeCloseTo(0.25 + 100 * 1e-4, 9);
@@ -84,24 +84,24 @@ describe('the timeline of a run', () => {
     expect(window.of('c')).toEqual([]);
   });
 
-  it('is not written if no worker reached a step, and omits a worker without clock readings', () => {
+  it('is not written if no worker reached a step, and omits a worker without clock readings', async () => {
     const timeline = runTimeline({ path: undefined, numSteps: 10 });
     const forming = traceOf(0, 0).spans.filter(({ track }) => track !== 'step');
     timeline.add('a', { step: 0, spans: forming, readings: traceOf(0, 0).readings });
-    expect(timeline.write(folder, [member('a', 0)])).toBeNull();
+    expect(await timeline.write(folder, [member('a', 0)])).toBeNull();
     timeline.add('a', traceOf(1, 0));
     timeline.add('b', { ...traceOf(1, 0), readings: [] });
-    const file = timeline.write(folder, [member('a', 0), member('b', 1)]);
+    const file = await timeline.write(folder, [member('a', 0), member('b', 1)]);
     const { traceEvents } = JSON.parse(readFileSync(file ?? '', 'utf8')) as Drawn;
     expect(new Set(traceEvents.map(({ pid }) => pid))).toEqual(new Set([0]));
   });
 
-  it('leaves nothing behind where it cannot be written', () => {
+  it('leaves nothing behind where it cannot be written', async () => {
     const path = join(folder, 'trace.json');
     mkdirSync(path);
     const timeline = runTimeline({ path, numSteps: 10 });
     timeline.add('a', traceOf(1, 0));
-    expect(() => timeline.write('', [member('a', 0)])).toThrow(/EISDIR|directory/);
+    await expect(timeline.write('', [member('a', 0)])).rejects.toThrow(/EISDIR|directory/);
     expect(readdirSync(folder)).toEqual(['trace.json']);
   });
 });

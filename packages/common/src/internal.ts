@@ -24,7 +24,7 @@ export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
 export { addressSpaceLimit } from './system/address-space.ts';
 export { isPartial, partialOf } from './atomic-write.ts';
-export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';
+export * from './own-output.ts';
 export { isFromOwnUser } from './system/peer-user.ts';
 export { appendRecord, backgroundLog, backgroundWriter, writesDone } from './background-writes.ts';
 export * from './mounted-buckets.ts';

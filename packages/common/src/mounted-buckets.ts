@@ -16,9 +16,9 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { replaceFile } from './atomic-write.ts';
 import { cacheFolder } from './cache-folder.ts';
 import { UsageError } from './errors.ts';
-import { confirmMayWrite } from './guarded-files.ts';
+import { confirmMayWrite, mkdir } from './guarded-files.ts';
 import { isPassingFault, lacksRoom } from './passing-faults.ts';
-import { renameSync } from './system/index.ts';
+import { rename, renameSync } from './system/index.ts';
 import { inWritableCache, makeFolder, tryRemove } from './writable-folders.ts';
 
 export type BucketLimit = 'append to a file' | 'rename a folder';
@@ -58,13 +58,6 @@ export function bucketLimitOf(path: string): BucketLimit | null {
   }
 }
 
-/** Works like {@link bucketLimitOf} for the folder of an output. An output needs no file to be deleted. */
-export function outputLimitOf(output: string): BucketLimit | null {
-  // An unfinished output that was begun in place is a folder, and may be able to go on there.
-  const isBegun = existsSync(output) && statSync(output).isDirectory();
-  return !isBegun && renamesNothing(dirname(output)) ? 'append to a file' : bucketLimitOf(dirname(output));
-}
-
 /** Mountpoint for S3 renames not even an empty folder. That shows without a file, which it may refuse to delete. */
 function renamesNothing(path: string): boolean {
   using probe = probeNear(path);
@@ -89,14 +82,14 @@ function probeNear(path: string): Disposable & { readonly folder: string; readon
   };
 }
 
-/** @throws The error of a full disk, which proves nothing. */
-function isRefused(change: () => void): boolean {
+/** A fault that may pass counts only if it comes each time. @throws The error of a full disk, which proves nothing. */
+function isRefused(change: () => void, numTries = 3): boolean {
   try {
     change();
     return false;
   } catch (error) {
     if (lacksRoom(error)) throw error;
-    return true;
+    return numTries === 1 || !isPassingFault(error) || isRefused(change, numTries - 1);
   }
 }
 
@@ -112,9 +105,13 @@ export function workingPathOf(path: string): Promise<string> {
   });
 }
 
-/** Returns where to make an output that is not written in one go: in its place, or else locally for {@link copyToBucket}. */
+/** Returns where to make an output that is not written in one go: in its place, or else locally for {@link putInPlace}. */
 export async function draftPathOf(output: string): Promise<string> {
-  return outputLimitOf(output) === 'append to a file' ? await workingPathOf(output) : output;
+  // An unfinished output that was begun in place is a folder, and may be able to go on there.
+  const isBegun = existsSync(output) && statSync(output).isDirectory();
+  const isLocal =
+    (!isBegun && renamesNothing(dirname(output))) || bucketLimitOf(dirname(output)) === 'append to a file';
+  return isLocal ? await workingPathOf(output) : output;
 }
 
 /** Works like {@link replaceFile}, but also in a bucket. */
@@ -123,6 +120,15 @@ export async function replaceOutput(path: string, write: (partial: string) => Pr
   if (draft === path) return await replaceFile(path, write);
   await replaceFile(draft, write);
   await copyToBucket(draft, path).finally(() => rm(draft, { force: true }));
+}
+
+/** Gives a complete file its final path. Where no rename leads there, it is copied, and `from` stays. */
+export async function putInPlace(from: string, to: string): Promise<void> {
+  await mkdir(dirname(to), { recursive: true });
+  await rename(from, to).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EXDEV' && error.code !== 'ENOSYS') throw error;
+    return copyToBucket(from, to);
+  });
 }
 
 /** Replaces a file in a bucket. `contents` may be called twice. */

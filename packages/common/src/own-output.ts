@@ -1,52 +1,141 @@
-// An output replaces only what the same command has written before. Each command knows its files by their content, so
-// the rule holds on any machine, and leaves no records beside them.
+// Each output has a list of the files that Circlet wrote, with their hashes, in the format of `sha256sum`. Only a file
+// that the list names and nobody has changed is replaced or deleted. Any other file that is in the way moves aside.
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync, realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { isPartial } from './atomic-write.ts';
-import { UsageError } from './errors.ts';
+import { closeSync, existsSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { isPartial, partialOf } from './atomic-write.ts';
+import { cacheFolder } from './cache-folder.ts';
+import { CircletError, messageOf, UsageError } from './errors.ts';
+import { sha256OfFile } from './file-hash.ts';
+import { mkdir, rm, writeRemedy } from './guarded-files.ts';
+import { draftPathOf, putInPlace, writeToBucket } from './mounted-buckets.ts';
+import { makeFolder, tryRemove, warn } from './writable-folders.ts';
 
-interface OwnOutput {
-  /** Matches the start of an earlier output, read as Latin-1. Without it, every existing file is foreign. */
-  readonly mark?: Pick<RegExp, 'test'> | undefined;
-  /** Files without a mark, which are the command's own if the marked file is. */
-  readonly companions?: readonly string[];
-  /** The files that the output is made from. They are kept even if they have the mark. */
-  readonly inputs?: readonly string[];
-}
+type Failure = new (message: string, options?: ErrorOptions) => Error;
+type Write = (draft: string) => unknown;
 
-/** The coordinator and a worker both check the CSV of `evaluate --curve`. A note or a column that was added fails it. */
-export const CURVE_MARK: RegExp = /^threshold,falseAccept,trueAccept,falseReject\n[-+.,\de\nInfityNa]*$/;
-
-const HEAD_BYTES = 2 ** 20;
-const SEAL = '<!-- sha256 ';
 /** Another process may just be trying the folder, or may have been killed at that. */
 const PROBE_NAME = /^\.probe-[\da-f-]{36}/;
 
-/** Returns the last line for an HTML page, by which a later command notices that the page was edited. */
-export function sealOf(page: string | Uint8Array): string {
-  return `${SEAL}${createHash('sha256').update(page).digest('hex')} -->\n`;
+/** Returns the list of an output that is a folder. Outputs of several kinds may share one. */
+export function listOf(folder: string, kind: string): string {
+  return join(folder, `circlet-${kind}.sha256`);
 }
 
-/** Returns the file that an output would destroy, if there is one. */
-export function foreignFile(path: string, { mark, companions = [], inputs = [] }: OwnOutput): string | undefined {
-  if (!holdsData(path)) return companions.find((companion) => existsSync(companion));
-  const isInput = inputs.filter(holdsData).some((input) => realpathSync(input) === realpathSync(path));
-  return mark !== undefined && !isInput && hasMark(path, mark) ? undefined : path;
+/** Has `write` fill an empty folder, whose files then replace the earlier output of that kind. @throws UsageError */
+export async function publishFolder(folder: string, kind: string, write: Write): Promise<void> {
+  await withDraft(folder, join(folder, `.${kind}`), UsageError, async (draft) => {
+    for (const made of [folder, draft]) await mkdir(made, { recursive: true });
+    await write(draft);
+    const drafts = (await filesIn(draft)).map((name) => [name, join(draft, name)] as const);
+    await publish(folder, listOf(folder, kind), new Map(drafts));
+  });
 }
 
-/** Checks the output that a flag names, before anything is written. @throws UsageError, or `Failure` */
-export function assertOwnOutput(
-  flag: string,
-  path: string,
-  output: OwnOutput,
-  Failure: new (message: string) => Error = UsageError,
-): void {
-  const foreign = foreignFile(path, output);
-  if (foreign === undefined) return;
+/** Has `write` create a file, which then replaces `path`. Its list is in the user's cache. @throws UsageError, or `Failure` */
+export async function publishFile(path: string, write: Write, Failure: Failure = UsageError): Promise<void> {
+  const list = join(cacheFolder(), 'outputs', createHash('sha256').update(resolve(path)).digest('hex'));
+  await withDraft(path, path, Failure, async (draft) => {
+    await write(draft);
+    if (draft !== path) await publish(dirname(path), list, new Map([[basename(path), draft]]));
+  });
+}
+
+async function withDraft(output: string, near: string, Failure: Failure, work: Write): Promise<void> {
+  let draft = near;
+  try {
+    // A pipe or a terminal is written directly.
+    const isStream = /^\/dev\/(?:std|fd\/)/.test(near) || (existsSync(near) && !holdsData(near, /* minBytes */ 0));
+    if (!isStream) draft = partialOf(await draftPathOf(near));
+    await work(draft);
+  } catch (cause) {
+    const message = messageOf(cause).replaceAll(draft, output);
+    if (cause instanceof CircletError) throw Object.assign(cause, { message });
+    throw new Failure(`cannot write ${output}: ${message}; ${writeRemedy(cause)}, or choose another path`, { cause });
+  } finally {
+    if (draft !== near) tryRemove(draft, /* recursive */ true);
+  }
+}
+
+/** @param drafts - The complete new files, by their names in `folder`. */
+async function publish(folder: string, list: string, drafts: ReadonlyMap<string, string>): Promise<void> {
+  const own = await ownFiles(folder, list);
+  const others: string[] = [];
+  let lines = '';
+  for (const [name, draft] of drafts) {
+    const hash = await sha256OfFile(draft);
+    // A file that equals its replacement needs no list.
+    if (!own.includes(name) && (await isOtherFile(join(folder, name), [hash]))) others.push(name);
+    lines += `${hash}  ${name}\n`;
+  }
+  await moveAside(folder, others);
+  for (const [name, draft] of drafts) await putInPlace(draft, join(folder, name));
+  for (const name of own) if (!drafts.has(name)) await rm(join(folder, name));
+  try {
+    makeFolder(dirname(list));
+    await writeToBucket(list, () => lines);
+  } catch {
+    // The output is complete. Without its list, the next one moves it aside.
+  }
+}
+
+/** Returns the files that a list names and that nobody has changed. A list that cannot be read names none. */
+export async function ownFiles(folder: string, list: string): Promise<string[]> {
+  const text = await readFile(list, 'utf8').catch(() => '');
+  const names: string[] = [];
+  for (const [, hash, name = ''] of text.matchAll(/^([\da-f]{64}) {2}(?!.*\.\.[/\\])(.+)$/gm))
+    if ((await sha256OfFile(join(folder, name)).catch(() => null)) === hash) names.push(name);
+  return names;
+}
+
+/** Tells whether a path holds a file that has none of these hashes. */
+export async function isOtherFile(path: string, hashes: readonly unknown[]): Promise<boolean> {
+  return holdsData(path) && statSync(path).isFile() && !hashes.includes(await sha256OfFile(path).catch(() => null));
+}
+
+/** Prepares the removal of a folder. `isOwn` gets each file's path within it. */
+export async function moveOthersAside(folder: string, isOwn: (name: string) => boolean): Promise<void> {
+  // A network disk renames a deleted file that is still open.
+  const others = (await filesIn(folder)).filter((name) => !isOwn(name) && !isPartial(name) && !/^\.nfs\w+$/.test(name));
+  const fromParent = others.map((name) => join(basename(folder), name));
+  await moveAside(dirname(folder), fromParent);
+}
+
+/** Moves files into a new subfolder `earlier-TIME`, and says so. */
+export async function moveAside(folder: string, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  const aside = join(folder, `earlier-${new Date().toISOString().replaceAll(/[-:]/g, '')}`);
+  for (const name of names) await putInPlace(join(folder, name), join(aside, name));
+  const what = `${join(folder, names[0] ?? '')}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
+  warn(`Circlet has moved ${what} to ${aside}, because it deletes only what it knows to be its own work.`);
+}
+
+/** Checks the paths of an output that replaces nothing. @throws UsageError, or `Failure` */
+export function assertUnused(flag: string, paths: readonly string[], Failure: Failure = UsageError): void {
+  const used = paths.find((path) => holdsData(path));
+  if (used === undefined) return;
   throw new Failure(
-    `${flag}: ${foreign} already exists, and this command may not replace it. Choose another path, or remove it.`,
+    `${flag}: ${used} already exists, and this command may not replace it. Choose another path, or remove it.`,
   );
+}
+
+/** Checks an output file before hours of work. @throws UsageError, or `Failure` */
+export function assertWritable(flag: string, path: string, Failure: Failure = UsageError): void {
+  try {
+    closeSync(openSync(path, 'a'));
+  } catch (cause) {
+    throw new Failure(`${flag}: the file cannot be written: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Creates an output's folder before hours of work. @throws UsageError */
+export function makeOutputFolder(flag: string, folder: string): void {
+  try {
+    makeFolder(folder);
+  } catch (cause) {
+    throw new UsageError(`${flag}: cannot make ${folder}: ${messageOf(cause)}; choose another folder`, { cause });
+  }
 }
 
 /** Lists what an output's folder holds, without temporary files. A file in its place counts as its only entry. */
@@ -57,34 +146,22 @@ export function pathsIn(folder: string): string[] {
 }
 
 /** An empty file, a pipe or a terminal has nothing to lose. A path that cannot be reached fails when it is written. */
-function holdsData(path: string): boolean {
+function holdsData(path: string, minBytes = 1): boolean {
   try {
     const stats = statSync(path);
-    return stats.isDirectory() || (stats.isFile() && stats.size > 0 && path !== '/dev/stdout');
+    return stats.isDirectory() || (stats.isFile() && stats.size >= minBytes);
   } catch {
     return false;
   }
 }
 
-function hasMark(path: string, mark: Pick<RegExp, 'test'>): boolean {
-  try {
-    const head = headOf(path);
-    if (!head.startsWith('<!doctype html>')) return mark.test(head);
-    const page = readFileSync(path);
-    const at = page.lastIndexOf(SEAL);
-    return mark.test(head) && (at < 0 || page.toString('latin1', at) === sealOf(page.subarray(0, at)));
-  } catch {
-    // This is a folder, or a file that cannot be read.
-    return false;
+/** Lists the files and links below a folder. Unlike Node's recursive `readdir`, it follows no link. */
+async function filesIn(folder: string): Promise<string[]> {
+  if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  const names: string[] = [];
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    if (!entry.isDirectory()) names.push(entry.name);
+    else for (const name of await filesIn(join(folder, entry.name))) names.push(`${entry.name}/${name}`);
   }
-}
-
-function headOf(path: string): string {
-  const head = Buffer.alloc(Math.min(HEAD_BYTES, statSync(path).size));
-  const file = openSync(path, 'r');
-  try {
-    return head.toString('latin1', 0, readSync(file, head));
-  } finally {
-    closeSync(file);
-  }
+  return names;
 }

@@ -14,7 +14,8 @@ import { isWindows } from './system/index.ts';
 const PROBE_BYTES = 2 ** 20;
 
 const warnedPlaces = new Set<string>();
-let warn = (text: string): void => void process.stderr.write(`${NOTE_PREFIX}${text}\n`);
+/** Tells the user about a folder or a file. */
+export let warn = (text: string): void => void process.stderr.write(`${NOTE_PREFIX}${text}\n`);
 
 /** Creates a folder and its parents. Node's `recursive` option loops forever where mkdir gives ENOENT, as in /proc. */
 export function makeFolder(path: string, mode?: number): void {

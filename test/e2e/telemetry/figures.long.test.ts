@@ -37,7 +37,7 @@ it('circlet figures trains the missing run and draws all runs', async () => {
 
   const pictures = ['gradients', 'robustness-gamma', 'robustness-margin', 'similarities-class', 'similarities-pair'];
   const files = ['figures.json', 'index.html', ...pictures.flatMap((name) => [`${name}.png`, `${name}.svg`])];
-  expect(readdirSync(join(out, 'report')).toSorted()).toEqual(files.toSorted());
+  expect(readdirSync(join(out, 'report')).toSorted()).toEqual(['circlet-figures.sha256', ...files].toSorted());
   const numbers = JSON.parse(readFileSync(join(out, 'report/figures.json'), 'utf8')) as {
     readonly missing: readonly string[];
     readonly balance: readonly { readonly runs: readonly { readonly step: readonly number[] }[] }[];

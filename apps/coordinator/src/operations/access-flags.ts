@@ -1,5 +1,5 @@
 import { UsageError } from '@circlet/common';
-import { assertOwnOutput, hostAndPort } from '@circlet/common/internal';
+import { assertUnused, hostAndPort, readOrEmpty } from '@circlet/common/internal';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
 import type { AccessOptions } from '../cluster/security/job-security.ts';
 
@@ -16,7 +16,9 @@ export interface AccessFlags extends PageFlags {
  * @throws UsageError
  */
 export function accessOptions(flags: AccessFlags, bind: string | null): AccessOptions {
-  if (flags.tokenFile !== undefined) assertOwnOutput('--token-file', flags.tokenFile, { mark: /^circlet1-/ });
+  // A killed coordinator leaves its token behind, which is of no use to anybody.
+  const { tokenFile = '' } = flags;
+  if (!/^circlet1-\S+\s*$/.test(readOrEmpty(tokenFile))) assertUnused('--token-file', [tokenFile]);
   return { mode: securityMode(flags, bind), tokenFile: flags.tokenFile, tokenMs: 60_000 * flags.tokenMinutes };
 }
 

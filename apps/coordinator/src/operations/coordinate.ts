@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { assertOwnOutput, bucketLimitOf, workingPathOf } from '@circlet/common/internal';
+import { bucketLimitOf, workingPathOf } from '@circlet/common/internal';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
 import {
@@ -325,6 +325,5 @@ function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOption
   if (isFolder || !existsSync(dirname(path))) {
     throw new UsageError(`--trace: expected a file in a folder that exists, got '${trace}'`);
   }
-  assertOwnOutput('--trace', path, { mark: /^\{"displayTimeUnit":"ms","otherData":\{"clock":"of the coordinator/ });
   return { path, numSteps };
 }

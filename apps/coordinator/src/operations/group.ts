@@ -1,18 +1,20 @@
 // Groups unlabelled images, or the faces in them, and writes the groups as a table and a page.
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
-import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
-import { foreignFile, sealOf } from '@circlet/common/internal';
+import { formatCount, readable, UsageError } from '@circlet/common';
+import { listOf, makeOutputFolder, ownFiles, publishFolder } from '@circlet/common/internal';
 import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
 import { probeImage, readsOfFiles, retryRead, throwIfStorageFault } from '@circlet/data/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
-import { type Group, type GroupedImage, groupsPage, groupsTable, tableMark } from './groups-table.ts';
+import { type Group, type GroupedImage, groupsPage, groupsTable } from './groups-table.ts';
 import { loadModel } from './load-model.ts';
 import { GROUPS_PAGE } from './table-groups.ts';
 import { type ImageFlags, type IndexFlags, modelSource, openImages } from './use-index.ts';
+
+const GROUPS_TABLE = 'groups.csv';
 
 export interface GroupFlags extends Partial<IndexFlags>, Pick<ImageFlags, 'outsideLinks'> {
   readonly output: string;
@@ -38,14 +40,14 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   if ((await retryRead(imageRoot, () => statSync(imageRoot, { throwIfNoEntry: false })))?.isDirectory() !== true) {
     throw new UsageError(`${readable(source, 500)} is not a folder. Name the folder that holds the images.`);
   }
-  const [table, page] = [resolve(flags.output, 'groups.csv'), resolve(flags.output, GROUPS_PAGE)];
+  const [table, page] = [resolve(flags.output, GROUPS_TABLE), resolve(flags.output, GROUPS_PAGE)];
   // A table among the images would become their labels for every other command.
   if (table.startsWith(join(imageRoot, sep))) {
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);
   }
   const hasIndex = flags.index !== undefined;
   const isRepeat = hasIndex || flags.threshold !== undefined;
-  assertReplaceable(table, page, isRepeat);
+  await assertReplaceable(table, page, isRepeat);
   const { images, withoutFace, removed, gone, forgotten, skipped, ...counts } = await groupFolder(
     source,
     flags,
@@ -57,7 +59,6 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   const numSmall = alone.filter(({ box }) => box !== undefined && faceFault({ box }) !== null).length;
   if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
 
-  const csv = groupsTable(groups, alone);
   const reads = readsOfFiles(() => images.map(({ path }) => resolve(imageRoot, path)));
   const html = await groupsPage(groups, alone, hasIndex, async ({ path, landmarks }) => {
     context.signal.throwIfAborted();
@@ -70,11 +71,10 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
         return null;
       });
   });
-  // The table may have been edited while the images were embedded.
-  assertReplaceable(table, page, isRepeat);
-  writeFileSync(table, csv);
-  const marked = html + tableMark(csv);
-  writeFileSync(page, marked + sealOf(marked));
+  await publishFolder(flags.output, 'groups', (draft) => {
+    writeFileSync(join(draft, GROUPS_TABLE), groupsTable(groups, alone));
+    writeFileSync(join(draft, GROUPS_PAGE), html);
+  });
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
   // The index may also hold the photos of other folders, such as those on a disk that is not connected.
   const lost = {
@@ -85,11 +85,11 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
 }
 
 /** Refuses to overwrite earlier output, unless its table is unedited and this run is meant to follow it. */
-function assertReplaceable(table: string, page: string, isRepeat: boolean): void {
-  // The page has the hash of the table as it was written.
-  const isUnedited = (): boolean => readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
-  const foreign = foreignFile(page, { mark: isRepeat ? { test: isUnedited } : undefined, companions: [table] });
-  if (foreign === undefined) return;
+async function assertReplaceable(table: string, page: string, isRepeat: boolean): Promise<void> {
+  if (!existsSync(table) && !existsSync(page)) return;
+  const list = listOf(dirname(table), 'groups');
+  const isEdited = existsSync(list) && !(await ownFiles(dirname(table), list)).includes(GROUPS_TABLE);
+  if (isRepeat && existsSync(page) && !isEdited) return;
   throw new UsageError(
     `${existsSync(table) ? table : page} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`,
   );
@@ -122,11 +122,7 @@ async function groupFolder(
   const paths = images.datasets.flatMap((dataset) =>
     Array.from(dataset.items.keys(), (item) => (dataset.locate(item) as { readonly path: string }).path),
   );
-  try {
-    mkdirSync(flags.output, { recursive: true });
-  } catch (cause) {
-    throw new UsageError(`Cannot make the output: ${messageOf(cause)}. Name another with --output=FOLDER.`, { cause });
-  }
+  makeOutputFolder('--output', flags.output);
   const { model: name, storedHash } = await modelSource(flags, /* mayBeNew */ true);
   await using model = await loadModel(
     { model: name, storedHash, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },

@@ -1,5 +1,4 @@
 // `circlet group` clusters images or faces by their embeddings. This file formats the groups as CSV and as HTML.
-import { createHash } from 'node:crypto';
 import { escapeHtml, formatCount } from '@circlet/common';
 import { escapedLabel, ESCAPES_COLUMN } from '@circlet/data/internal';
 
@@ -47,11 +46,6 @@ export function groupsTable(groups: readonly Group[], ungrouped: readonly Groupe
   const header = ['path', 'label', ...(hasFaces ? ['left', 'top', 'right', 'bottom', 'landmarks'] : [])];
   if (hasEscapes) header.push(ESCAPES_COLUMN);
   return [header, ...rows].map((cells) => `${header.map((_, at) => cells[at] ?? '').join(',')}\n`).join('');
-}
-
-/** Returns the last line of the page, by which a later run sees whether the table has been edited. */
-export function tableMark(csv: string): string {
-  return `<!-- groups.csv ${createHash('sha256').update(csv).digest('hex')} -->\n`;
 }
 
 /**

@@ -1,15 +1,14 @@
 // Importing turns another framework's weights into a Circlet model: a folder with model.safetensors and recipe.yaml.
 // A Hub model, an ONNX file or a folder with a config.json describes its own architecture (`isDescribed`). A bare file
 // of weights, such as resnet50.pth, takes its architecture from --recipe.
-import { createHash, type Hash, randomUUID } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { locateModel, weightsNote } from '@circlet/checkpoint/internal';
 import { cacheFolder, CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
-import { rename } from '@circlet/common/system';
-import { assertOwnOutput, PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
+import { assertUnused, makeOutputFolder, PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
 import { inWritableCache, makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
@@ -28,6 +27,7 @@ import {
   writtenRecipe,
   writtenRecipeOf,
 } from '../cluster/settings/effective-recipe.ts';
+import { fillFolder } from '../cluster/storage/download-run.ts';
 import { storedModel } from '../cluster/settings/stored-model.ts';
 import { userValuesOf } from '../cluster/settings/ignored-settings.ts';
 import { overridesOf, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
@@ -66,7 +66,7 @@ export async function convertWeights(
   const out = resolve(flags.out);
   const model = join(out, 'model.safetensors');
   // An imported model is never replaced, because it may have been calibrated, or an index may depend on it.
-  assertOwnOutput('--out', model, { companions: [join(out, 'recipe.yaml'), join(out, DETECTOR_FILE)] });
+  assertUnused('--out', [model, join(out, 'recipe.yaml'), join(out, DETECTOR_FILE)]);
   // A face model also needs a detector, which may be stored with the weights or the recipe. SFace implies --faces.
   const detectorPaths = [flags.weights, flags.recipe];
   const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;
@@ -113,9 +113,7 @@ export async function convertWeights(
     );
   }
 
-  await mkdir(out, { recursive: true }).catch((cause: Error) => {
-    throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
-  });
+  makeOutputFolder('--out', out);
   const hasNewTensors = matched.initial.length > 0;
   const { threshold, note: thresholdNote } = importedThreshold(file.metadata, recipe.data, hasNewTensors);
   const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
@@ -256,21 +254,14 @@ async function convertInto(
       'note',
       `Converting ${weights} once, as this does: ${commandLine('import')} --weights=${weights} --out=${folder}`,
     );
-    const out = `${folder}.${randomUUID()}`;
-    try {
+    await fillFolder(folder, async (out) => {
       const { doubt: collapseWarning } = await convertWeights({ weights, names: 'auto', out }, (level, text) => {
         // The licence notice is logged as a warning, because the library shows no notes.
         if (!loggedWarnings.includes(text)) log(text === SFACE_NOTICE ? 'warn' : level, text);
       });
       if (collapseWarning !== null) await writeFile(join(out, WARNING_FILE), collapseWarning);
-      await rename(out, folder);
-      return folder;
-    } catch (error) {
-      // Another process may have finished first.
-      if (!existsSync(folder)) throw error;
-    } finally {
-      await rm(out, { recursive: true, force: true });
-    }
+    });
+    return folder;
   }
   if (existsSync(join(folder, WARNING_FILE))) log('warn', readFileSync(join(folder, WARNING_FILE), 'utf8'));
   return folder;

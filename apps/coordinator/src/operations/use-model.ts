@@ -1,9 +1,9 @@
 // These operations use a trained model in a worker process. The commands and the library both call them.
 import { addAbortListener, setMaxListeners } from 'node:events';
-import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
-import { assertOwnOutput, CURVE_MARK } from '@circlet/common/internal';
+import { assertWritable } from '@circlet/common/internal';
 import { OWN_GROUP } from '@circlet/common/system';
 import { writableTmpdir } from '@circlet/common/internal/folders';
 import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
@@ -108,13 +108,8 @@ function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<
   if ((part ?? counts ?? merge) !== undefined) {
     throw new UsageError('--workers counts and merges all parts itself, so omit --part, --counts and --merge.');
   }
-  if (curve !== undefined) assertOwnOutput('--curve', curve, { mark: CURVE_MARK });
-  try {
-    // The process that writes the curve starts only after hours of counting, so the file is tested for writing now.
-    if (curve !== undefined) closeSync(openSync(curve, 'a'));
-  } catch (cause) {
-    throw new UsageError(`--curve: expected a file that can be written, ${messageOf(cause)}`, { cause });
-  }
+  // The process that writes the curve starts only after hours of counting.
+  if (curve !== undefined) assertWritable('--curve', curve);
 }
 
 /** Counts one part of MegaFace's distractors into each file, in parallel and on one GPU each. The first failure ends all parts. */

@@ -191,10 +191,4 @@ describe('gives a clear error and exit code 2, before writing anything, for', ()
     expect(exitCodeOf(error)).toBe(2);
     expect(readdirSync(out)).toEqual([]);
   });
-
-  it('a report folder that holds something else', async () => {
-    mkdirSync(join(out, 'report'));
-    writeFileSync(join(out, 'report/notes.txt'), '');
-    await expect(figures({ ...flags, out })).rejects.toThrow(usageError('--out', join(out, 'report')));
-  });
 });

@@ -42,10 +42,10 @@ describe('coordinator:report', () => {
     const folder = join(run.folder, 'report');
     expect(await report({}, [run.folder])).toBe(0);
     expect(said).toContain(join(folder, 'index.html'));
-    expect(readdirSync(folder).sort()).toEqual(FILES.toSorted());
+    expect(readdirSync(folder).sort()).toEqual(['circlet-report.sha256', ...FILES].toSorted());
     writeFileSync(join(folder, 'of-before.svg'), readFileSync(join(folder, 'loss.svg')));
     expect(await report({ hourlyPrice: '3.60' }, [run.folder])).toBe(0);
-    expect(readdirSync(folder).sort()).toEqual(FILES.toSorted());
+    expect(readdirSync(folder).sort()).toEqual(['circlet-report.sha256', 'of-before.svg', ...FILES].toSorted());
     const page = readFileSync(join(folder, 'index.html'), 'utf8');
     // 80 worker seconds for 5,120 images at 0.001 a second.
     expect(page).toMatch(/3\.6[^<]*<\/th><td>0\.0156<\/td>/);
@@ -141,7 +141,7 @@ describe('coordinator:report', () => {
       run.write('events.jsonl', `${JSON.stringify(event)}\n`);
       cpSync(run.folder, at(name), { recursive: true });
     }
-    withdrawScores(runDirectoryAt(at('32/replaced'), null, () => new Date()));
+    await withdrawScores(runDirectoryAt(at('32/replaced'), null, () => new Date()));
     expect.soft(readRun(at('32/replaced')).verification).toBeUndefined();
     expect.soft(readRun(at('32/stopped')).lastVerification).toMatchObject({ step: 30 });
     expect.soft(readRun(at('flat')).scoredImages).not.toEqual(readRun(at('32/other')).scoredImages);
@@ -276,7 +276,7 @@ describe('coordinator:report', () => {
     const { rmSync } = await import('node:fs');
     rmSync(join(run.folder, HISTORY_FILE));
     expect(await report({}, [run.folder])).toBe(0);
-    expect(readdirSync(join(run.folder, 'report'))).toEqual(['index.html']);
+    expect(readdirSync(join(run.folder, 'report'))).toEqual(['circlet-report.sha256', 'index.html']);
     expect(readFileSync(join(run.folder, 'report/index.html'), 'utf8')).toContain('0.610');
   });
 });
@@ -322,12 +322,9 @@ describe('gives a clear error and exit code 2 for', () => {
     await refused(usageError('--hourly-price', '-1'), { hourlyPrice: '-1' }, [run.folder]);
   });
 
-  it('an --out that is a file or holds other files, which stays untouched', async () => {
+  it('an --out that is a file, which stays untouched', async () => {
     using run = await trainedRun();
-    await refused(usageError('--out', run.folder), { out: run.folder }, [run.folder]);
-    await refused(usageError('--out', join(run.folder, 'run.json')), { out: join(run.folder, 'run.json') }, [
-      run.folder,
-    ]);
+    await refused(usageError(join(run.folder, 'run.json')), { out: join(run.folder, 'run.json') }, [run.folder]);
     const below = join(run.folder, 'run.json/below');
     await refused(usageError(below, /ENOTDIR|EEXIST/), { out: below }, [run.folder]);
     mkdirSync(join(run.folder, 'empty'));

@@ -3,7 +3,7 @@ export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './embed
 export { embeddingFiles, type EmbeddingSettings } from './embed/about.ts';
 export { openEmbeddings } from './embed/unfinished.ts';
 export { calibrateOnImages } from './evaluate/calibrate.ts';
-export { readCounts, writeCounts } from './evaluate/distractor-counts-file.ts';
+export { readCounts, encodeCounts } from './evaluate/distractor-counts-file.ts';
 export { pixelKeeper } from './evaluate/raw-pixels.ts';
 export { matchRules } from './evaluate/match-rules.ts';
 export { scoreUnseen, withoutCopies } from './evaluate/score-held-out.ts';

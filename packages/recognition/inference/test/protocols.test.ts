@@ -141,12 +141,12 @@ describe('mirror images', () => {
 });
 
 describe('output files', () => {
-  it('hold a curve as CSV', () => {
+  it('hold a curve as CSV', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'circlet-curve-'));
     const path = join(folder, 'roc.csv');
-    writeCurve(path, rocOfScores([2, 1], [true, false]));
+    await writeCurve(path, rocOfScores([2, 1], [true, false]));
     expect(readFileSync(path, 'utf8')).toBe('threshold,falseAccept,trueAccept,falseReject\n2,0,1,0\n1,1,1,0\n');
     rmSync(folder, { recursive: true });
-    expect(() => writeCurve(path, undefined)).toThrow(workerUsageError('--curve', path));
+    await expect(writeCurve(path, undefined)).rejects.toThrow(workerUsageError(path));
   });
 });

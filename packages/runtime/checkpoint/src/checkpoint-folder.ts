@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { moveOthersAside } from '@circlet/common/internal';
 import { mkdir, rm } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { CheckpointDamagedError, CheckpointIncompleteError, CheckpointMissingError } from './errors.ts';
@@ -8,6 +9,7 @@ import { MAX_POINTER_BYTES } from './limits.ts';
 import { isMissing } from './safetensors-read.ts';
 import { writeFlushed } from './safetensors-write.ts';
 import { readSmallFile } from './small-file.ts';
+import { CHECKPOINT_FILES } from './transfer/messages.ts';
 
 /** This identifies a finished checkpoint on disk. */
 export interface CheckpointReference {
@@ -121,6 +123,7 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
  * listed, and the writer of a draft may still be adding files.
  */
 export async function removeCheckpoint(directory: string, name: string, path: string): Promise<void> {
+  if (!DRAFT_NAME.test(basename(path))) await moveOthersAside(path, (file) => CHECKPOINT_FILES.includes(file));
   const hidden = join(directory, `.${name}.removed-${randomInt(2 ** 40)}`);
   await rename(path, hidden);
   await rm(hidden, { recursive: true, force: true }).catch((error: NodeJS.ErrnoException) => {

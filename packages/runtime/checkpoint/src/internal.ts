@@ -10,7 +10,7 @@ export {
   teacherSha256,
 } from './model-files.ts';
 export { bytePieces } from './byte-pieces.ts';
-export { DRAFT_NAME, UNVERIFIED_FILE } from './checkpoint-folder.ts';
+export { UNVERIFIED_FILE } from './checkpoint-folder.ts';
 export { isClassWeights } from './class-weights.ts';
 export { decodeState } from './checkpoint-state.ts';
 export { LOCK_FILE, MODEL_WAIT_PHASE, PRETRAINED_FILE } from './transfer/messages.ts';

@@ -197,6 +197,14 @@ describe('a worker that is cancelled', () => {
   });
 });
 
+it('pruning moves a person’s file out of a checkpoint', async () => {
+  for (const step of [1, 2, 3]) await writeCheckpoint(checkpoints, contentOf(step));
+  writeFileSync(join(checkpoints, 'step-000001/model.onnx'), 'mine');
+  await worker(false).prune({ keepLast: 1 });
+  expect(readdirSync(checkpoints)).toEqual([expect.stringMatching(/^earlier-/), 'latest', 'step-000003']);
+  expect(fs.globSync('earlier-*/*/*', { cwd: checkpoints })).toEqual([expect.stringMatching(/000001.model\.onnx$/)]);
+});
+
 it.each(['probe', 'makeRoom', 'mirror'])('the coordinator answers `%s` while its disk is busy', async (operation) => {
   const { answer } = runFolderServer({ runDirectory: run, resumePath: '', onReplaceModel: () => NEVER });
   void answer({ operation: 'replaceModel' });

@@ -1,9 +1,9 @@
-import { appendFileSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { weightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
-import { assertOwnOutput, pathsIn, replaceOutput, sealOf } from '@circlet/common/internal';
+import { assertUnused, publishFile, publishFolder } from '@circlet/common/internal';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
@@ -64,7 +64,7 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   assertFlagsFitFormat(flags);
   const found = storedModel(await localModel(model));
   const { recipe } = found;
-  assertReplacesOnlyExport(flags, [found.path, recipe.model.initialWeights ?? '']);
+  if (isNeeded(out, [found.path, recipe.model.initialWeights ?? ''])) assertUnused('--out', [resolve(out)]);
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   if (recipe.model.onnx !== undefined) assertKeepsGraph({ format, fold, names });
   // The weight readers are imported here, so that other commands start without them.
@@ -90,13 +90,12 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     // `classSides` is left out because it lists class names, which may be those of people.
     const publishedRecipe = { ...recipe, data: { ...recipe.data, classSides: undefined, detector: undefined } };
     const metadata = { ...inferenceMetadata, 'circlet.recipe': formatRecipe(withoutGraph(publishedRecipe)) };
-    await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
+    const options = { format, fold: fold === true, version: CIRCLET_VERSION, metadata } as const;
+    const write = (draft: string): Promise<void> => exportNetwork(draft, network, tensors, options);
+    await (format === 'onnx' ? publishFile(path, write) : publishFolder(path, format, write));
     if (page === true) {
-      const colours = readFileSync(colourFile, 'utf8');
-      await replaceOutput(join(path, 'index.html'), async (partial) => {
-        await writePage(partial, { folder: path, name: recipe.name, colours });
-        appendFileSync(partial, sealOf(readFileSync(partial)));
-      });
+      const pageOptions = { folder: path, name: recipe.name, colours: readFileSync(colourFile, 'utf8') };
+      await publishFolder(path, 'page', (draft) => writePage(join(draft, 'index.html'), pageOptions));
     }
   } else {
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.
@@ -105,11 +104,10 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     const settings = Object.entries(networkSettings(recipe.model));
     const stated = Object.fromEntries(settings.map(([key, value]) => [`circlet.model.${key}`, value]));
     const metadata = { ...inferenceMetadata, ...stated, ...recordMetadata(UNKNOWN_TRAINING) };
-    if (onnxNetwork === null) await writeWeights(path, network, tensors, scheme, metadata);
-    else {
-      const loadingAdvice = await weights.writeStateDict(path, onnxNetwork, tensors, metadata);
-      process.stdout.write(loadingAdvice);
-    }
+    await publishFile(path, async (draft) => {
+      if (onnxNetwork === null) await writeWeights(draft, network, tensors, scheme, metadata);
+      else process.stdout.write(await weights.writeStateDict(draft, onnxNetwork, tensors, metadata));
+    });
     const list = settings.map(([key, value]) => `${key} ${value}`).join(', ');
     process.stdout.write(
       `The weights give these embeddings only in a network with: ${list} (circlet.model.* in the metadata).\n`,
@@ -135,23 +133,11 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   return EXIT.OK;
 }
 
-/** The model and the file that it was fine-tuned from are `inputs`, which may be exports themselves. @throws UsageError */
-function assertReplacesOnlyExport({ format, out, page }: ExportFlags, inputs: readonly string[]): void {
-  const check = (name: string, mark: RegExp, companions: string[] = []): void =>
-    assertOwnOutput('--out', resolve(out, name), { mark, companions, inputs });
-  // The marks of ONNX and TensorFlow are the first fields of their protobuf messages.
-  if (format === 'onnx') check('', /^.{4}circlet/s);
-  // A run's own model has its preprocessing in the recipe, and not in its metadata.
-  if (format === 'safetensors') check('', /^.{8}\{.*"circlet\.mean"/s);
-  if (format === 'savedmodel') {
-    check('saved_model.pb', /^.{4,8}\n.".serve/s);
-    check('assets.extra/circlet.json', /"circlet\.mean"/);
-  }
-  if (format === 'tfjs') {
-    const shards = pathsIn(out).filter((path) => /group1-shard\d+of\d+\.bin$/.test(path));
-    check('model.json', /^\{"format":"graph-model","generatedBy":"circlet /, shards);
-  }
-  if (page === true) check('index.html', /<title>Compare two images: /);
+/** A run's model must stay where it is, and so must the `inputs`, which may be exports themselves. */
+function isNeeded(out: string, inputs: readonly string[]): boolean {
+  if (!existsSync(out)) return false;
+  const isOfRun = basename(out) === 'model.safetensors' && existsSync(join(dirname(out), 'recipe.yaml'));
+  return isOfRun || inputs.some((input) => existsSync(input) && realpathSync(input) === realpathSync(out));
 }
 
 function printThreshold(threshold: Threshold | null, model: string): void {

@@ -1,7 +1,6 @@
-import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { duration, EXIT, progressDisplay, type ProgressStream, UsageError } from '@circlet/common';
-import { assertOwnOutput } from '@circlet/common/internal';
+import { makeOutputFolder } from '@circlet/common/internal';
 import { applyOverrides, microBatchCount } from '@circlet/recipe';
 import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
@@ -20,7 +19,7 @@ import { type FigurePlan, type Level, planFigures, type PlannedRun } from '../..
 import { type RunStatus, recipeOfAnyRun, runStatusOf } from '../../operations/figures/run-status.ts';
 import { trainRun } from '../../operations/figures/train-run.ts';
 import { readRun } from '../../cluster/report/read-run.ts';
-import { assertReplaceable } from '../../cluster/report/report-folder.ts';
+import { removeRun } from '../../cluster/run-folder/own-files.ts';
 import { pageStyle, writePage } from '../../cluster/report/write-report.ts';
 import { recipeWithPretrained } from '../../operations/pretrained/fill-recipe.ts';
 
@@ -95,7 +94,7 @@ const MAX_SWEEP_VALUES = 24;
 export async function figures(flags: FigureFlags): Promise<number> {
   const settings = await parseSettings(flags);
   const { out, plan } = settings;
-  makeFolder(out);
+  makeOutputFolder('--out', out);
   const gradients = join(out, GRADIENTS_FILE);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1);
   // A worker process computes each loss's gradients on a grid of positive and negative similarities (s_p, s_n).
@@ -143,12 +142,6 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
     'batch.shardSize': baseRecipe.batch.global / microBatchCount(baseRecipe, numWorkers),
   });
   const plan = planFigures({ recipe, level, gammas, margins });
-  assertReplaceable(join(out, 'report'), /* isOfFigures */ true);
-  assertOwnOutput('--out', join(out, GRADIENTS_FILE), { mark: /^\{"format":1,"cosines":/ });
-  for (const { name, recipe: planned } of plan.runs) {
-    const mark = { test: (text: string) => text.includes(`name: ${planned.name}\n`) };
-    assertOwnOutput('--out', join(out, `${name}.recipe.yaml`), { mark });
-  }
   const statuses = new Map(plan.runs.map((run) => [run.name, runStatusOf(join(out, run.name), run.recipe)]));
   const training = plan.runs.find(({ name }) => statuses.get(name) === 'training');
   if (training !== undefined && flags.skipTraining !== true) {
@@ -172,7 +165,7 @@ async function trainAll(
       progress.kept(run, readRun(folder));
       continue;
     }
-    rmSync(folder, { recursive: true, force: true });
+    await removeRun(folder);
     const onStep = (done: number, total: number): void => progress.step(run, done, total);
     const end = await trainRun(run, { out, numWorkers, device, onStep });
     if (end.kind === 'stopped') return { isStopped: true, hasFailed };
@@ -195,15 +188,6 @@ function plottedValuesJson({ gradients, ...facts }: FigureFacts): string {
   // `claims` checks the paper's claims against these runs.
   const statements = claims(facts.robustness, facts.balance);
   return `${JSON.stringify({ format: 1, gradients: { states: markedPoints, losses: gradientsByLoss }, ...facts, claims: statements }, null, 1)}\n`;
-}
-
-/** @throws UsageError */
-function makeFolder(out: string): void {
-  try {
-    mkdirSync(out, { recursive: true });
-  } catch (cause) {
-    throw new UsageError(`--out: cannot make ${out}: ${(cause as Error).message}; choose another folder`, { cause });
-  }
 }
 
 function levelOf(text: string): Level {

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '@circlet/common';
-import { assertOwnOutput } from '@circlet/common/internal';
+import { publishFile } from '@circlet/common/internal';
 import { phaseProgress } from '@circlet/common/progress';
 import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
 import {
@@ -102,7 +102,6 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
       '--gallery shows wrong labels, which takes a model. Add --model=runs/latest, or leave it out.',
     );
   }
-  if (flags.sheet !== undefined) assertOwnOutput('--sheet', flags.sheet, { mark: /^.{6}circlet inspect/s });
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
   const unseenEvery = flags.unseenEvery === undefined ? undefined : wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
@@ -216,16 +215,10 @@ function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   }
 }
 
-/** This JPEG comment, with its marker and length, tells a contact sheet from a photo. */
-const SHEET_COMMENT = Buffer.from('\xff\xfe\x00\x11circlet inspect', 'latin1');
-
-function writeSheet(path: string, jpeg: Buffer): string {
-  try {
-    makeFolder(dirname(path));
-    writeFileSync(path, Buffer.concat([jpeg.subarray(0, 2), SHEET_COMMENT, jpeg.subarray(2)]));
-    return path;
-  } catch (cause) {
-    const { message } = cause as Error;
-    throw new UsageError(`The contact sheet cannot be written (${message}). Choose a file with --sheet.`, { cause });
-  }
+async function writeSheet(path: string, jpeg: Buffer): Promise<string> {
+  await publishFile(path, (draft) => {
+    makeFolder(dirname(draft));
+    writeFileSync(draft, jpeg);
+  });
+  return path;
 }

@@ -3,7 +3,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
 import { counted, EXIT, formatCount, onStopSignals, UsageError, writeWhole } from '@circlet/common';
-import { copyToBucket, outputLimitOf, pathsIn, workingPathOf } from '@circlet/common/internal';
+import { copyToBucket, draftPathOf, pathsIn, workingPathOf } from '@circlet/common/internal';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
@@ -130,7 +130,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
 /** A set for a mounted bucket is made locally. Anything else that is there already is examined in place, and stays. */
 async function folderToPrepare(out: string): Promise<string> {
   const manifest = join(out, MANIFEST);
-  if (existsSync(manifest) || outputLimitOf(manifest) !== 'append to a file') return out;
+  if (existsSync(manifest) || (await draftPathOf(manifest)) === manifest) return out;
   const local = await workingPathOf(out);
   // Only a complete set can have been copied in part.
   return existsSync(join(local, MANIFEST)) || pathsIn(out).length === 0 ? local : out;

@@ -1,5 +1,5 @@
 import { commandLine, EXIT, UsageError } from '@circlet/common';
-import { assertOwnOutput, pathsIn } from '@circlet/common/internal';
+import { assertUnused, pathsIn } from '@circlet/common/internal';
 import type { SyntheticKind, SyntheticSize } from '@circlet/data';
 import { paperNames, type Recipe } from '@circlet/recipe';
 import type { Command } from '../command.ts';
@@ -50,7 +50,7 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
       `--recipe: expected one of the paper's recipes, got '${name}'. circlet launch --recipe=paper lists them.`,
     );
   }
-  for (const path of pathsIn(out)) assertOwnOutput('--out', path, { companions: [path] });
+  assertUnused('--out', pathsIn(out));
   const recipe = readRecipe(name);
   const size = sizeFor(recipe);
   const start = recipe.model.pretrainedOn === null ? '' : ' --set=model.initialWeights=null';

@@ -30,7 +30,7 @@ import { observeRun, updateRunJson } from './observe-run.ts';
 import { EVENTS_FILE, LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
-import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
+import { keptTeacher, type StoredModel, storedTeacher } from '../settings/stored-model.ts';
 import { dropPretrainedInput } from './recipe-files.ts';
 import { keepChosenModel, openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
@@ -244,19 +244,21 @@ function serveRunFiles(
 ): RunFolderServer {
   let found: StoredModel | undefined;
   const findTeacher = async ({ model, sha256 }: NonNullable<typeof recipe.teacher>) => {
-    found ??= await storedTeacher(model, sha256);
+    found ??= await storedTeacher(keptTeacher(directory.path, sha256) ?? model, sha256);
     return { weights: found.source, recipe: found.recipeFile ?? '', checkpoint: found.checkpoint };
   };
   const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
   const onReplaceModel = async (): Promise<void> => {
-    await keepChosenModel(directory).then(
-      (kept) =>
-        kept !== null &&
-        reporter.note(`The model that the run had chosen before is kept in ${mirror?.lastingPath(kept) ?? kept}.`),
-      (error: unknown) => warn(`The model that the run had chosen before could not be kept: ${messageOf(error)}`),
-    );
-    dropPretrainedInput(directory);
-    if (!withdrawScores(directory) || mirror === null) return;
+    // If this fails, the chosen model stays in its place, and the new one remains in its checkpoint.
+    const kept = await keepChosenModel(directory);
+    if (kept !== null)
+      reporter.note(`The model that the run had chosen before is kept in ${mirror?.lastingPath(kept) ?? kept}.`);
+    try {
+      dropPretrainedInput(directory);
+      if (!(await withdrawScores(directory)) || mirror === null) return;
+    } catch (error) {
+      return warn(`The scores of the run's earlier model could not be removed: ${messageOf(error)}`);
+    }
     // The mirror works in order, so the bucket loses the scores before it gets the model, whose upload reports an outage.
     void Promise.allSettled([mirror.removeFile(SUMMARY_FILE), mirror.saveAll()]);
   };

@@ -38,7 +38,7 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
   await Promise.all([job.ledger.flush(), job.history.save(), job.plots.save()]);
   job.live.ended(outcome);
   // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
-  if (outcome.kind !== 'failed') writeTimeline(job, job.mirror);
+  if (outcome.kind !== 'failed') await writeTimeline(job, job.mirror);
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
@@ -162,7 +162,7 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
     job.health.failed(error.message);
   }
   // A failed run keeps its working folder, and may not reach its bucket.
-  writeTimeline(job, /* mirror */ null);
+  await writeTimeline(job, /* mirror */ null);
   if (!(error instanceof StorageError)) await uploadRunFolder(job);
   await job.mlflow?.close('FAILED');
 }
@@ -179,9 +179,9 @@ async function uploadRunFolder({ mirror, directory, reporter }: Job): Promise<vo
 }
 
 /** A timeline that cannot be written must not hide how the run has ended. */
-function writeTimeline({ timeline, directory, membership, reporter }: Job, mirror: Job['mirror']): void {
+async function writeTimeline({ timeline, directory, membership, reporter }: Job, mirror: Job['mirror']): Promise<void> {
   try {
-    const file = timeline?.write(directory.path, membership.state.members) ?? null;
+    const file = (await timeline?.write(directory.path, membership.state.members)) ?? null;
     if (file === null) return;
     const kept = mirror?.lastingPath(file) ?? file;
     reporter.note(`The trace of the last steps is in ${kept}. Open it at https://ui.perfetto.dev`);

@@ -3,16 +3,14 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkpointName, DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
-import { messageOf, readTextFile, removePartials, replaceFile } from '@circlet/common';
+import { messageOf, readTextFile, removePartials } from '@circlet/common';
 import { isPassingFault } from '@circlet/common/internal';
-import { mkdir, rmSync } from '@circlet/common/internal/files';
-import { renameSync } from '@circlet/common/system';
+import { rmSync } from '@circlet/common/internal/files';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import type { Report } from '../output/report.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
-import { assertReplaceable } from '../report/report-folder.ts';
 import { storedDevices } from '../report/run-files-format.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import {
@@ -22,10 +20,12 @@ import {
   STATE_FILE_NAME,
   TRAINED_RECIPE_FILE,
 } from '../run-folder/file-names.ts';
+import { removeRun } from '../run-folder/own-files.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
+import { keepFile } from './keep-models.ts';
 import { writeRecipe } from './recipe-files.ts';
-import { createRunDirectory, type RunDirectory, runDirectoryAt, timeStamp } from '../run-folder/run-directory.ts';
+import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
 
 // These functions manage a run's folder. Its failover files hold the state and the connection keys with which a new
 // coordinator can replace a killed one. Each coordinator of a run has a number, its `incarnation`.
@@ -99,11 +99,12 @@ export async function keepChosenModel({ path }: RunDirectory): Promise<string | 
   if (!existsSync(file)) return null;
   const { candidates, steps } = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as Report;
   if (candidates === undefined) return null;
-  const folder = join(path, CHOSEN_FOLDER, checkpointName(steps));
-  await mkdir(folder, { recursive: true });
+  const first = join(path, CHOSEN_FOLDER, checkpointName(steps));
+  let folder = first;
+  // A run that has gone back to a checkpoint may choose twice after the same number of steps.
+  for (let number = 2; existsSync(join(folder, 'model.safetensors')); number++) folder = `${first}-${number}`;
   for (const name of ['recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE, 'model.safetensors'])
-    if (existsSync(join(path, name)))
-      await replaceFile(join(folder, name), (partial) => copyFile(join(path, name), partial));
+    await keepFile(join(path, name), folder, copyFile);
   return folder;
 }
 
@@ -111,10 +112,10 @@ export async function keepChosenModel({ path }: RunDirectory): Promise<string | 
  * Withdraws an earlier attempt's scores before its model is replaced, so that they never stand beside other weights,
  * even if this attempt is killed before its own report. Returns whether the folder had any.
  */
-export function withdrawScores(directory: RunDirectory): boolean {
+export async function withdrawScores(directory: RunDirectory): Promise<boolean> {
   const file = join(directory.path, 'report.json');
   if (!existsSync(file)) return false;
-  withdrawPage(join(directory.path, 'report'));
+  await removeRun(directory.path, 'report');
   rmSync(join(directory.path, SUMMARY_FILE), { force: true });
   const report = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as object;
   const withdrawn = {
@@ -129,16 +130,6 @@ export function withdrawScores(directory: RunDirectory): boolean {
   };
   directory.write('report.json', `${JSON.stringify({ ...report, ...withdrawn }, null, 2)}\n`);
   return true;
-}
-
-/** Removes a run's HTML report. If a person has edited it or added files, it moves aside instead. */
-function withdrawPage(folder: string): void {
-  try {
-    assertReplaceable(folder, /* isOfFigures */ false);
-  } catch {
-    return renameSync(folder, `${folder}-${timeStamp(new Date())}`);
-  }
-  rmSync(folder, { recursive: true, force: true });
 }
 
 /** Writes recipe.yaml and run.json, and copies a resumed run's training record and events. */

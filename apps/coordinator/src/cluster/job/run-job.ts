@@ -12,7 +12,7 @@ import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endp
 import { holdRun, type RunHold } from './hold-run.ts';
 import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
-import { keepPretrainedModel } from './keep-pretrained.ts';
+import { keepBorrowedModels } from './keep-models.ts';
 import { type StatusKeeper, statusKeeper } from './keep-status.ts';
 import { waitForExit } from './local-workers.ts';
 import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
@@ -113,7 +113,7 @@ async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
   const { options, predecessor } = job;
   if (predecessor === null) {
     writeRunSettings(options, job.directory);
-    await keepPretrainedModel(job);
+    await keepBorrowedModels(job);
   }
   job.failover.save(job.membership.state);
   // A successor must not wait, because no worker's message may arrive before it has adopted the workers.

@@ -6,6 +6,7 @@ import {
   describeCrash,
   isNativeFault,
   POOL_THREADS,
+  NOTE_PREFIX,
   programPath,
   type RecordedProcess,
   type RecordedSpawnOptions,
@@ -88,7 +89,7 @@ export async function runInWorker<Name extends TaskName>(
     name === 'api' ? forwardSignal(child, 'SIGTERM') : child.kill('SIGKILL'),
   );
   createInterface({ input: child.stdout as Readable }).on('line', (text) => onLine?.(text));
-  const output = watchStderr(child);
+  const output = watchStderr(child, (text) => text.startsWith(NOTE_PREFIX) && onLine?.(text));
   const replies: TaskReply<Name>[] = [];
   child.on('message', (reply: TaskReply<Name>) =>
     reply.kind === 'progress' ? onProgress?.(reply.progress) : replies.push(reply),

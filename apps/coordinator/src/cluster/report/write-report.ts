@@ -1,14 +1,13 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { CIRCLET_VERSION, removePartials, UsageError } from '@circlet/common';
-import { outputLimitOf, partialOf, pathsIn, sealOf, writeToBucket } from '@circlet/common/internal';
-import { mkdirSync, rmSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
-import { tryRemove } from '@circlet/common/internal/folders';
-import { renameSync } from '@circlet/common/system';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CIRCLET_VERSION } from '@circlet/common';
+import { publishFolder } from '@circlet/common/internal';
+import { writeFileSync } from '@circlet/common/internal/files';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
-import { assertReplaceable, PAGE_FILE } from './report-folder.ts';
 import { minuteOf } from './run-settings.ts';
+
+const PAGE_FILE = 'index.html';
 
 export interface WriteReportOptions {
   /** The report's folder. An earlier report in it is replaced. */
@@ -36,53 +35,25 @@ export interface WritePageOptions extends Pick<WriteReportOptions, 'folder' | 'w
   readonly files?: Readonly<Record<string, string>>;
 }
 
-type Contents = ReadonlyMap<string, string | Uint8Array>;
-
 /**
  * Writes a page and its plots. The earlier page stays if that fails.
  *
  * @returns The page's path.
- * @throws UsageError when the folder holds other files or cannot be written
+ * @throws UsageError when the folder cannot be written
  */
 export async function writePage(
   { page, pictures }: ComposedReport,
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
-  assertReplaceable(folder, 'figures.json' in files);
-  const isInBucket = outputLimitOf(join(folder, PAGE_FILE)) !== null;
   const pngs = (withPng ? pictures : []).map(async ({ name, svg }) => [`${name}.png`, await pngOf(svg)] as const);
-  const contents: Contents = new Map<string, string | Uint8Array>([
+  const contents = new Map<string, string | Uint8Array>([
     ...pictures.map(({ name, svg }) => [`${name}.svg`, svg] as const),
     ...(await Promise.all(pngs)),
-    [PAGE_FILE, page + sealOf(page)],
+    [PAGE_FILE, page],
     ...Object.entries(files),
   ]);
-  try {
-    if (isInBucket) await replaceEachFile(folder, contents);
-    else replaceFolder(folder, contents);
-  } catch (cause) {
-    throw new UsageError(
-      `cannot write the report to ${folder}: ${(cause as Error).message}; ${writeRemedy(cause)}, or choose another folder with --out`,
-      { cause },
-    );
-  }
+  await publishFolder(folder, 'figures.json' in files ? 'figures' : 'report', (draft) => {
+    for (const [name, content] of contents) writeFileSync(join(draft, name), content);
+  });
   return join(folder, PAGE_FILE);
-}
-
-function replaceFolder(folder: string, contents: Contents): void {
-  const [partial, former] = [partialOf(folder), partialOf(folder)];
-  using _cleanUp = { [Symbol.dispose]: () => void tryRemove(partial, /* recursive */ true) };
-  mkdirSync(partial, { recursive: true });
-  for (const [name, content] of contents) writeFileSync(join(partial, name), content);
-  if (existsSync(folder)) renameSync(folder, former);
-  renameSync(partial, folder);
-  rmSync(former, { recursive: true, force: true });
-}
-
-/** A mounted bucket renames no folder. */
-async function replaceEachFile(folder: string, contents: Contents): Promise<void> {
-  mkdirSync(folder, { recursive: true });
-  for (const [name, content] of contents) await writeToBucket(join(folder, name), () => content);
-  for (const path of pathsIn(folder)) if (!contents.has(basename(path))) rmSync(path);
-  removePartials(folder);
 }

@@ -29,6 +29,10 @@ export const MLFLOW_FILE = 'mlflow.json';
 
 /** This folder keeps the candidates that a run had chosen before it was trained further. */
 export const CHOSEN_FOLDER = 'chosen';
+
+/** This folder keeps a teacher that is a checkpoint, under its hash, because the teacher's own run may prune it. */
+export const TEACHER_FOLDER = 'teacher';
+
 /** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */
 export const TENSORBOARD_FOLDER = 'tensorboard';
 

@@ -8,6 +8,7 @@ import { decodeState, UNVERIFIED_FILE } from '@circlet/checkpoint/internal';
 import { guardFolder, rmSync, type Writer } from '@circlet/common/internal/files';
 import { parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
+import { runFileKind } from './own-files.ts';
 import { readIfPresent } from './status-file.ts';
 
 /** The fields of the training loop's progress that decide which checkpoints stay. */
@@ -121,7 +122,11 @@ function spareCheckpoints(folder: string, recipe: Recipe | undefined): { newestS
   const schedule = { stepsPerEpoch: Math.round(position / newest.epoch), stepOffset: clock?.stepOffset ?? 0 };
   const isPermanent = (step: number): boolean =>
     [checkpoints, recipe?.checkpoints ?? checkpoints].some((rules) => isPermanentCheckpoint(rules, step, schedule));
-  const spare = steps.filter((step) => !kept.includes(step) && !isPermanent(step));
+  const holdsOtherFile = (name: string): boolean =>
+    readdirSync(join(folder, name)).some((file) => runFileKind(`checkpoints/${name}/${file}`) === undefined);
+  const spare = steps.filter(
+    (step) => !kept.includes(step) && !isPermanent(step) && !holdsOtherFile(checkpointName(step)),
+  );
   return { newestStep: newest.step, paths: spare.map((step) => join(folder, checkpointName(step))) };
 }
 

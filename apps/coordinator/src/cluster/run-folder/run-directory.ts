@@ -1,35 +1,14 @@
 import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
-import {
-  checkpointFolder,
-  DETECTOR_FILE,
-  DOUBTFUL_FACES_FILE,
-  PRETRAINED_FOLDER,
-  TRAINING_RECORD_FILE,
-} from '@circlet/checkpoint';
-import { DRAFT_NAME, PERMIT_NAME } from '@circlet/checkpoint/internal';
+import { basename, join } from 'node:path';
+import { checkpointFolder } from '@circlet/checkpoint';
 import { replaceFileSync, UsageError } from '@circlet/common';
-import { backgroundLog } from '@circlet/common/internal';
+import { backgroundLog, isPartial } from '@circlet/common/internal';
 import { mkdirSync, rmSync, withRoomSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
-import { linkFolder } from '@circlet/common/system';
+import { linkFolder, relativePath } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
-import { LEDGER_FILE } from '@circlet/ledger';
 import { SupersededError } from '../../errors.ts';
-import {
-  EARLIER_EVENTS_FILE,
-  EVENT_FILE_NAME,
-  HISTORY_FILE,
-  KEYS_FILE,
-  MLFLOW_FILE,
-  LOCK_FILE,
-  LOG_FILE,
-  PLOTS_FILE,
-  RENDEZVOUS_FILE,
-  SECRET_FILE,
-  STATE_FILE_NAME,
-  STATUS_FILE,
-  STOP_FILE,
-} from './file-names.ts';
+import { LOCK_FILE, RENDEZVOUS_FILE, SECRET_FILE, STOP_FILE } from './file-names.ts';
+import { runFileKind } from './own-files.ts';
 
 export { makeFolder };
 
@@ -166,27 +145,14 @@ function createNamedFolder(path: string, shownPath: string = path): string {
   return path;
 }
 
-/** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
+/** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint or a person's file. */
 function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun: string | null): boolean {
-  const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PLOTS_FILE, KEYS_FILE];
-  const isDraft = (folder: string): boolean =>
-    dirname(folder) === checkpointFolder(directory) && DRAFT_NAME.test(basename(folder));
-  return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
-    (entry) =>
-      entry.isFile() &&
-      !bookkeeping.includes(entry.name) &&
-      ![LOG_FILE, STATUS_FILE, EARLIER_EVENTS_FILE].includes(entry.name) &&
-      // These describe the run's input, and are written before the first step.
-      ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
-      entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&
-      !JOB_FILES.includes(entry.name) &&
-      !PERMIT_NAME.test(entry.name) &&
-      !STATE_FILE_NAME.test(entry.name) &&
-      !EVENT_FILE_NAME.test(entry.name) &&
-      !isDraft(entry.parentPath) &&
-      !(resumedRun !== null && isCheckpointOf(resumedRun, entry.parentPath)) &&
-      !(ending === 'stopped' && entry.name.startsWith('flight-record-')),
-  );
+  return readdirSync(directory, { recursive: true, withFileTypes: true }).some((entry) => {
+    if (entry.isDirectory() || isPartial(entry.name)) return false;
+    const kind = entry.isFile() ? runFileKind(relativePath(directory, join(entry.parentPath, entry.name))) : undefined;
+    if (kind === 'checkpoint') return resumedRun === null || !isCheckpointOf(resumedRun, entry.parentPath);
+    return kind === 'hang' ? ending !== 'stopped' : kind !== 'host' && kind !== 'record';
+  });
 }
 
 /** Tells whether a folder is the copy of a checkpoint that `run` still has. Its state.json has all checksums. */

@@ -5,6 +5,7 @@ import { readTextFile, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { withPathsOfRun } from '@circlet/recipe/internal';
+import { TEACHER_FOLDER } from '../run-folder/file-names.ts';
 
 export interface StoredModel extends ModelFiles {
   /** The recipe that the run or the checkpoint has stored. */
@@ -30,6 +31,12 @@ export async function storedTeacher(path: string, sha256: string | undefined): P
   const isRaw =
     checkpoint !== null && !(await isPinned(join(checkpoint, 'state.json'))) && (await isPinned(files.path));
   return withRecipe(isRaw ? asPlainFile(files) : files, '--teacher');
+}
+
+/** Returns the folder in which a run has kept the teacher of that hash, or null if it has not. */
+export function keptTeacher(run: string | null | undefined, sha256: string | undefined): string | null {
+  const folder = run == null || sha256 === undefined ? null : join(run, TEACHER_FOLDER, sha256);
+  return folder !== null && pathExists(join(folder, 'state.json')) ? folder : null;
 }
 
 function withRecipe(files: ModelFiles, flag: string): StoredModel {

@@ -1,7 +1,7 @@
-import { DETECTOR_FILE, PRETRAINED_FOLDER } from '@circlet/checkpoint';
-import { isPartial } from '@circlet/common/internal';
+import { PRETRAINED_FOLDER } from '@circlet/checkpoint';
 import type { S3Object } from '@circlet/storage';
-import { CHOSEN_FOLDER, LOG_FILE, STATUS_FILE, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
+import { CHOSEN_FOLDER, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
+import { runFileKind } from '../run-folder/own-files.ts';
 
 // A run in a bucket has the layout of a run folder, so any S3 tool can copy it either way.
 
@@ -10,23 +10,16 @@ export const LATEST = 'checkpoints/latest';
 /** A checkpoint's manifest. It is uploaded last and deleted first, so a checkpoint that has it is complete. */
 export const MANIFEST = 'state.json';
 export const TENSOR_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors'];
-/** These folders of a run are kept in the bucket with all their files. */
-export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER, PRETRAINED_FOLDER, CHOSEN_FOLDER];
+/** These folders of a run have files that are kept in the bucket. */
+export const MIRRORED_FOLDERS: readonly string[] = [TENSORBOARD_FOLDER, PRETRAINED_FOLDER, CHOSEN_FOLDER];
 
 /**
- * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and
- * unfinished files never leave the host. Nor does the state for restarting the coordinator, which describes this host's
- * processes. The status file has uploads of its own, which do not wait behind a checkpoint's.
+ * Tells whether a file outside `checkpoints/` and `report/` is kept in the bucket. Keys, tokens and other people's files
+ * never leave the host. The status file has uploads of its own, which do not wait behind a checkpoint's.
  */
 export function isMirrored(name: string): boolean {
-  if (name.split('/').some((part) => part.startsWith('.')) || isPartial(name)) return false;
-  if (name === STATUS_FILE) return false;
-  return (
-    name === DETECTOR_FILE ||
-    name === LOG_FILE ||
-    MIRRORED_FOLDERS.some((folder) => name.startsWith(`${folder}/`)) ||
-    /^[^/]+\.(?:jsonl?|yaml|safetensors)$/.test(name)
-  );
+  const kind = runFileKind(name);
+  return kind === 'record' || kind === 'hang' || kind === 'result';
 }
 
 export interface BucketCheckpoint {

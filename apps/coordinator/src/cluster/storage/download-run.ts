@@ -13,6 +13,7 @@ import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, runBucket, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { LOG_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
+import { removeRun } from '../run-folder/own-files.ts';
 import { checkpointsIn, isMirrored, LATEST, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
@@ -124,7 +125,7 @@ function localFolder(root: string, url: string): string {
 
 /** Tells whether a file is one of the small ones that describe a run, such as its recipe, events and curves. */
 function describesRun(name: string): boolean {
-  return isMirrored(name) && name !== MODEL && !/^(?:report|chosen)\//.test(name) && !isPretrained(name);
+  return isMirrored(name) && name !== MODEL && !name.startsWith('chosen/') && !isPretrained(name);
 }
 
 function isPretrained(name: string): boolean {
@@ -220,12 +221,14 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     }
   }
   // A run that ended before its first checkpoint has nothing to resume from, so it begins again.
-  if (!hasResults) return await rm(folder, { recursive: true, force: true });
+  if (!hasResults) return await removeRun(folder);
   await fillFolder(folder, async (draft) => {
     await downloadCheckpoints(bucket, objects, draft, warn);
-    for (const { name } of objects) if (isMirrored(name)) await bucket.download(name, join(draft, name));
+    for (const { name } of objects)
+      if (isMirrored(name) || (name.startsWith('report/') && !isPartial(name)))
+        await bucket.download(name, join(draft, name));
     // The outdated folder makes way for the draft only once the download is complete.
-    await rm(folder, { recursive: true, force: true });
+    await removeRun(folder);
   });
 }
 
@@ -242,7 +245,7 @@ function beginsWith(bytes: Buffer, start: Buffer): boolean {
 }
 
 /** Creates a folder atomically, by filling a draft and renaming it. The first process to finish wins. */
-async function fillFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
+export async function fillFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
   const prefix = `.${basename(folder)}.download-`;
   const draft = join(dirname(folder), prefix + ownerTag());
   using _heartbeat = keepAlive(draft);

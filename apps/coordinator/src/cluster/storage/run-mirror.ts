@@ -8,6 +8,7 @@ import {
 } from '@circlet/checkpoint';
 import { withSlashes } from '@circlet/common/system';
 import { isS3Url, type PrefixLock, runBucket } from '@circlet/storage';
+import { reportFiles } from '../run-folder/own-files.ts';
 import {
   type BucketCheckpoint,
   checkpointsIn,
@@ -55,7 +56,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
       const inside = await readdir(join(runDirectory, folder), { recursive: true }).catch(() => []);
       found.push(...inside.map((name) => `${folder}/${withSlashes(name)}`));
     }
-    const names = found.filter((name) => isMirrored(name) && name !== MODEL);
+    const names = [...found.filter((name) => isMirrored(name) && name !== MODEL), ...(await reportFiles(runDirectory))];
     // report.json says that the run has ended, so it follows the files that it describes.
     for (const name of names.sort((a, b) => Number(a === 'report.json') - Number(b === 'report.json'))) {
       const version = await versionOf(name);

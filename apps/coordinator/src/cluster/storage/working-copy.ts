@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { workingPathOf } from '@circlet/common/internal';
-import { rm } from '@circlet/common/internal/files';
 import { tryRemove } from '@circlet/common/internal/folders';
 import { STATUS_FILE } from '../run-folder/file-names.ts';
+import { removeRun } from '../run-folder/own-files.ts';
 import { MODEL } from './bucket-layout.ts';
 import type { RunMirror } from './run-mirror.ts';
 
@@ -24,7 +24,7 @@ export async function removeWorkingCopy(path: string, mirror: RunMirror): Promis
   try {
     await mirror.saveAll();
     await mirror.saveFile(MODEL);
-    await rm(path, { recursive: true });
+    await removeRun(path);
   } catch {
     // The folder stays. The run has no model, or has warned of the bucket.
   }

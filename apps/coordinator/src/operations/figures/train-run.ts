@@ -1,9 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { EXIT, programPath, UsageError } from '@circlet/common';
-import { spawnNode } from '@circlet/common/internal';
-import { writeRemedy } from '@circlet/common/internal/files';
+import { EXIT, programPath } from '@circlet/common';
+import { publishFile, spawnNode } from '@circlet/common/internal';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../../cluster/processes/stop-requests.ts';
@@ -29,16 +28,12 @@ export type TrainingEnd =
  *
  * @throws UsageError when its recipe cannot be written
  */
-export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: TrainRunOptions): Promise<TrainingEnd> {
+export async function trainRun(
+  run: PlannedRun,
+  { out, numWorkers, device, onStep }: TrainRunOptions,
+): Promise<TrainingEnd> {
   const recipe = join(out, `${run.name}.recipe.yaml`);
-  try {
-    writeFileSync(recipe, formatRecipe(run.recipe));
-  } catch (cause) {
-    throw new UsageError(
-      `cannot write ${recipe}: ${(cause as Error).message}; ${writeRemedy(cause)}, or choose another folder with --out`,
-      { cause },
-    );
-  }
+  await publishFile(recipe, (draft) => writeFileSync(draft, formatRecipe(run.recipe)));
   const flags = [
     '--log-format=json',
     `--recipe=${recipe}`,
@@ -73,7 +68,7 @@ export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: T
       if (event === 'step' && typeof step === 'number' && typeof totalSteps === 'number') onStep(step + 1, totalSteps);
     });
   }
-  return new Promise<TrainingEnd>((resolve, reject) => {
+  return await new Promise<TrainingEnd>((resolve, reject) => {
     child.on('error', reject).on('close', (code, signal) => {
       if (isStopped) resolve({ kind: 'stopped' });
       else if (code === EXIT.OK) resolve({ kind: 'trained' });

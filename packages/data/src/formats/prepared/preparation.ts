@@ -6,7 +6,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { isAlive } from '@circlet/common';
-import { foreignFile, pathsIn, sha256OfFile } from '@circlet/common/internal';
+import { pathsIn, sha256OfFile } from '@circlet/common/internal';
 import { acquireLock } from '@circlet/common/shared-cache';
 import type { ImageShape } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
@@ -211,15 +211,16 @@ export function changedSincePrepared(folder: string, what: string): PrepareError
  */
 async function resumedContentDigest(folder: string, settings: Settings): Promise<string | undefined> {
   const file = join(folder, IN_PROGRESS_FILE);
-  const companions = pathsIn(folder).filter((path) => ![LOCK_FILE, IN_PROGRESS_FILE].includes(basename(path)));
-  const foreign = foreignFile(file, { mark: /^\{\s*("f|$)/, companions });
-  if (foreign !== undefined) throw new PrepareError(folder, `it has files already, ${basename(foreign)} among them`);
   const text = existsSync(file) ? await readFile(file, 'utf8') : '';
   let begun: Partial<Settings> & { owner?: { host?: string; process?: number } };
   try {
     begun = (JSON.parse(text) ?? {}) as typeof begun;
   } catch {
-    return undefined; // The folder is empty, or the process was killed while writing its first file.
+    // A process that was killed while it wrote its first file has left that empty.
+    const own = text === '' ? [LOCK_FILE, IN_PROGRESS_FILE] : [LOCK_FILE];
+    const foreign = pathsIn(folder).find((path) => !own.includes(basename(path)));
+    if (foreign === undefined) return undefined;
+    throw new PrepareError(folder, `it has files already, ${basename(foreign)} among them`);
   }
   for (const key of ['fingerprint', 'pixels', 'shardBytes'] as const) {
     const found: unknown = begun[key];

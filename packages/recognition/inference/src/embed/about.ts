@@ -46,6 +46,8 @@ export interface EmbeddingsAbout extends EmbeddingSettings {
   readonly bytes: number;
   /** The SHA-256 of the embeddings file and of its list of images, by which an update tells that nobody edited them. */
   readonly checksums?: readonly string[];
+  /** The SHA-256 of the list of unreadable images. */
+  readonly brokenChecksum?: string;
 }
 
 export const ABOUT_FORMAT = 'circlet-embeddings-1';

@@ -1,12 +1,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { fileDigest } from '@circlet/checkpoint';
+import { basename, dirname, join } from 'node:path';
 import { WorkerUsageError } from '@circlet/common';
-import { assertOwnOutput, copyToBucket } from '@circlet/common/internal';
-import { rename, syncFolder } from '@circlet/common/system';
+import { assertUnused, isOtherFile, moveAside, putInPlace, sha256OfFile } from '@circlet/common/internal';
+import { syncFolder } from '@circlet/common/system';
+import { EmbeddingsDamagedError } from '../errors.ts';
 import {
-  ABOUT_FORMAT,
   describeSettingsChange,
   type EmbeddingFiles,
   type EmbeddingsAbout,
@@ -62,18 +61,30 @@ export function alreadyHolds({ embeddings }: EmbeddingFiles, what: string): Work
 
 /** Reads the metadata of a finished output. @throws WorkerUsageError if one of its paths holds something else */
 function readFinishedAbout(files: EmbeddingFiles): EmbeddingsAbout | null {
-  for (const list of [files.items, files.broken]) {
-    if (list !== null) assertOwnOutput('--output', list, { mark: /^\{"item":\d+,/ }, WorkerUsageError);
-  }
-  const mark = new RegExp(`"format": *"${ABOUT_FORMAT}"`);
-  assertOwnOutput('--output', files.about, { mark, companions: [files.embeddings] }, WorkerUsageError);
-  if (!existsSync(files.embeddings) || !existsSync(files.about)) return null;
-  const about = readAbout(files.about);
+  const about = ownAbout(files);
+  if (about === null) assertUnused('--output', [files.about, files.embeddings], WorkerUsageError);
+  if (about === null || !existsSync(files.embeddings)) return null;
   const { size } = statSync(files.embeddings);
   if (size === about.bytes) return about;
   throw new WorkerUsageError(
     `--output: ${files.embeddings} has ${size} bytes, but ${files.about} says ${about.bytes}; remove both files and run the command again`,
   );
+}
+
+function ownAbout({ about }: EmbeddingFiles): EmbeddingsAbout | null {
+  try {
+    return existsSync(about) ? readAbout(about) : null;
+  } catch (error) {
+    if (error instanceof EmbeddingsDamagedError) return null;
+    throw error;
+  }
+}
+
+/** Moves a list of images aside, unless the metadata beside it or the `next` metadata has its checksum. */
+export async function keepForeignLists(files: EmbeddingFiles, next: EmbeddingsAbout): Promise<void> {
+  const known = [ownAbout(files), next].flatMap((about) => [...(about?.checksums ?? []), about?.brokenChecksum]);
+  for (const list of [files.items, files.broken])
+    if (list !== null && (await isOtherFile(list, known))) await moveAside(dirname(list), [basename(list)]);
 }
 
 /** Leaves a resumable partial output in place, moves an outdated one aside, and rejects that of another job. */
@@ -102,7 +113,7 @@ export async function checksumsOf({
   items,
 }: Pick<EmbeddingFiles, 'embeddings' | 'items'>): Promise<string[]> {
   const paths = [embeddings, items].filter((path) => path !== null).filter((path) => existsSync(path));
-  return await Promise.all(paths.map(async (path) => (await fileDigest(path, /* fromDisk */ false)).sha256));
+  return await Promise.all(paths.map(sha256OfFile));
 }
 
 /** Moves the complete files to their final names, the metadata last. It may be killed at any point and called again. */
@@ -124,9 +135,5 @@ export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Pr
 }
 
 async function moveIfThere(from: string, to: string): Promise<void> {
-  if (!existsSync(from)) return;
-  await rename(from, to).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EXDEV') throw error;
-    return copyToBucket(from, to).then(() => rm(from));
-  });
+  if (existsSync(from)) await putInPlace(from, to);
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { draftPathOf } from '@circlet/common/internal';
+import { draftPathOf, sha256OfFile } from '@circlet/common/internal';
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError, EmbeddingsWriteError } from '../errors.ts';
 import {
@@ -15,7 +15,7 @@ import {
   readAbout,
 } from './about.ts';
 import type { EmbeddedBlock } from './embed-images.ts';
-import { checksumsOf, PARTS, publish, settleOutput } from './finished.ts';
+import { checksumsOf, keepForeignLists, PARTS, publish, settleOutput } from './finished.ts';
 import { LAYOUTS } from './layout.ts';
 import {
   type Bytes,
@@ -160,7 +160,9 @@ async function openWriter(
           items: files.items && pathOf(PARTS.items),
         });
         const size = { rows, broken, bytes: bytes.embeddings };
-        const about: EmbeddingsAbout = { format: ABOUT_FORMAT, ...size, checksums, ...settings };
+        const brokenChecksum = await sha256OfFile(pathOf(PARTS.broken));
+        const about: EmbeddingsAbout = { format: ABOUT_FORMAT, ...size, checksums, brokenChecksum, ...settings };
+        await keepForeignLists(files, about);
         await writeJson(files, PARTS.about, about);
         await publish(files, about); // This moves the files to their final names.
         return about;

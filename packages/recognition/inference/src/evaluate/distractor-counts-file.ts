@@ -3,7 +3,6 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { isCount, WorkerUsageError } from '@circlet/common';
 import type { DistractorCounts, DistractorRange } from '@circlet/evaluation';
 import { MAX_COUNTS_BYTES } from '../limits.ts';
-import { writeOutput } from './output-file.ts';
 
 // MegaFace ranks true matches among a million images of other people (distractors), of which each process takes a part.
 // `ahead_MS` counts the distractors that outrank each of M matches at each of S gallery sizes. `impostors` is a
@@ -26,18 +25,17 @@ interface Header extends CountsOrigin, Pick<DistractorCounts, 'sizes' | 'ranges'
 const FORMAT = 'circlet-distractor-counts-1';
 
 /**
- * Writes the counts of one part of MegaFace's distractors. The file is gzip, whose checksum covers it, and holds a line
+ * Encodes the counts of one part of MegaFace's distractors. The file is gzip, whose checksum covers it, and holds a line
  * of JSON, `ahead_MS` as uint32 and `impostors` as float64, both little-endian (docs/use/file-formats.md).
- * @throws WorkerUsageError
  */
-export function writeCounts(path: string, origin: CountsOrigin, counts: DistractorCounts): void {
+export function encodeCounts(origin: CountsOrigin, counts: DistractorCounts): Buffer {
   const { sizes, ranges, numZero, ahead_MS, impostors } = counts;
   const header: Header = { format: FORMAT, ...origin, sizes, ranges, numZero, numAhead: ahead_MS.length };
   const parts = [Buffer.from(`${JSON.stringify(header)}\n`), bytesOf(ahead_MS), bytesOf(impostors)];
-  writeOutput('--counts', path, gzipSync(Buffer.concat(parts), { level: 1 }));
+  return gzipSync(Buffer.concat(parts), { level: 1 });
 }
 
-/** Reads what {@link writeCounts} wrote. @throws WorkerUsageError if the file is damaged or of another kind */
+/** Reads a file of {@link encodeCounts}. @throws WorkerUsageError if the file is damaged or of another kind */
 export function readCounts(path: string): { readonly origin: CountsOrigin; readonly counts: DistractorCounts } {
   const bytes = unpacked(path);
   const headerEnd = bytes.indexOf('\n');

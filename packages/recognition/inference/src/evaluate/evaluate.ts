@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
-import { CURVE_MARK } from '@circlet/common/internal';
+import { WorkerUsageError } from '@circlet/common';
+import { assertWritable } from '@circlet/common/internal';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { type ImageDataset, type ImageLoader, imageLoader, unusedLevelWarnings } from '@circlet/data';
 import type { CopyCounts } from '@circlet/data/copies';
@@ -26,7 +27,7 @@ import { saveThreshold } from './calibrate.ts';
 import { openEvaluationData } from './evaluation-data.ts';
 import { inPhase, type Plan, planEvaluation, type PlanOptions, withoutCopies } from './evaluation-plan.ts';
 import { matchRules } from './match-rules.ts';
-import { assertWritable, writeOutput } from './output-file.ts';
+import { writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
@@ -108,7 +109,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   await using fullDataset = await openEvaluationData(source, recipe, options);
   const planWithCopies = await planEvaluation(fullDataset, source, model, protocol, options);
   // An unwritable file is reported before hours of embedding.
-  if (options.curve !== undefined) assertWritable('--curve', options.curve, CURVE_MARK);
+  if (options.curve !== undefined) assertWritable('--curve', options.curve, WorkerUsageError);
   const plan = await withoutCopies(planWithCopies, model, options);
 
   const tensors = await readEmbeddingTensors(model);
@@ -203,7 +204,7 @@ async function report(
   let copyRule = dataset.copyOf === undefined ? 'left out' : 'kept, because the queries and the gallery are given';
   if (copies === null) copyRule = 'not looked for, and scored like other images';
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
-  if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
+  if (options.curve !== undefined) await writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
     model: resolve(model.source),
     data: dataset.name,
@@ -249,7 +250,7 @@ function highErrorWarning(result: Printable<AnyScores>): string | null {
  * Writes the points of the ROC curve (false and true accepts) and the DET curve (false accepts and rejects) as CSV.
  * Without a curve, it writes only the header. @throws WorkerUsageError
  */
-export function writeCurve(path: string, curve: RocCurve | undefined): void {
+export function writeCurve(path: string, curve: RocCurve | undefined): Promise<void> {
   const rows = curve === undefined ? [] : curvePoints(curve).map((point) => Object.values(point).join(','));
-  writeOutput('--curve', path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
+  return writeOutput(path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
 }

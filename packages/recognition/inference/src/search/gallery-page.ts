@@ -1,5 +1,4 @@
 import { escapeHtml } from '@circlet/common';
-import { sealOf } from '@circlet/common/internal';
 import type { Neighbour, SearchResult } from './search-queries.ts';
 import { THUMBNAIL_PIXELS } from './thumbnails.ts';
 
@@ -26,7 +25,7 @@ export function galleryPage(page: GalleryPage): string {
 </div>
 </section>`;
   });
-  const html = `<!doctype html>
+  return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -47,7 +46,6 @@ ${sections.join('\n')}
 </body>
 </html>
 `;
-  return html + sealOf(html);
 }
 
 function neighbourFigure({ id, item, similarity, class: className }: Neighbour, pictures: ReadonlyMap<number, string>) {

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { formatCount, WorkerUsageError } from '@circlet/common';
+import { assertWritable } from '@circlet/common/internal';
 import type { ImageDataset } from '@circlet/data';
 import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { locateTensorflow } from '@circlet/tensorflow';
@@ -8,7 +9,6 @@ import type { EmbedDependencies } from '../embed/embed.ts';
 import { embedDataset, type EmbedDatasetOptions, skippedImages } from '../embed/embed-images.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { dataKind, type LinkFlags, openImages } from '../embed/open-images.ts';
-import { assertWritable } from '../evaluate/output-file.ts';
 import { optionalInteger, whole } from '../integer-flag.ts';
 import { MAX_SEARCH_RESULTS } from '../limits.ts';
 import {
@@ -129,7 +129,7 @@ async function embedAndSearchImages(request: Search): Promise<SearchResults> {
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<LoadedNetwork> {
   // The page's file is checked before anything is embedded.
-  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery, /<title>Nearest neighbours</);
+  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery, WorkerUsageError);
   return loadModel(model, tensors, runtime);
 }
 

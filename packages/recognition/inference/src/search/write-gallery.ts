@@ -31,7 +31,7 @@ export async function writeGallery(
   if (maybeLayoutOf(path) !== null) await assertUnchanged(path, images, new Set(indexItems));
   const queryPictures = await thumbnails(queries, queryItems);
   const indexPictures = await thumbnails(images, indexItems);
-  writeOutput('--gallery', file, galleryPage({ results: shown, facts, queryPictures, indexPictures }));
+  await writeOutput(file, galleryPage({ results: shown, facts, queryPictures, indexPictures }));
 }
 
 /** @throws WorkerUsageError if one of these images is no longer the picture that its row was computed from */

@@ -1,5 +1,6 @@
 import {
   appendFileSync,
+  globSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -137,6 +138,17 @@ describe('a partial embeddings file', () => {
     await finished(output, 'npy');
     appendFileSync(output, 'x');
     await expect(openEmbeddings(output, settingsOf('npy'))).rejects.toThrow(workerUsageError(output, 356, 357));
+  });
+
+  it('moves a person’s list aside, but not its own', async () => {
+    const output = join(folder, 'e.npy');
+    const moved = () =>
+      globSync('earlier-*/*', { cwd: folder }).map((name) => readFileSync(join(folder, name), 'utf8'));
+    await finished(output, 'npy');
+    rmSync(output);
+    appendFileSync(`${output}.broken.jsonl`, 'mine');
+    await finished(output, 'npy');
+    expect(moved()).toEqual([expect.stringMatching(/mine$/)]);
   });
 
   it('names the damaged file when it cannot resume', async () => {

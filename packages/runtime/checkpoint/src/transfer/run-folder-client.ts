@@ -176,7 +176,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     const confirmMayWrite = (): Promise<void> => claimed.then(confirmPermit);
     return guardFolder(path, isShared ? { confirmMayWrite, makeRoom } : {});
   };
-  const announceModel = async (): Promise<void> => void (await request('replaceModel').catch(() => undefined));
+  const announceModel = (): Promise<unknown> =>
+    request('replaceModel').catch((error: unknown) => {
+      throw new CheckpointWriteError(join(path, MODEL_FILE), error);
+    });
   const throwUnreadable = (error: unknown): never => {
     // Only errors of a file system, such as ENOSPC, lack an explanation.
     throw systemErrorName(error) !== undefined ? new CheckpointUnreadableError(checkpoints, error) : error;

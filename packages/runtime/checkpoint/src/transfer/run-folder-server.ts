@@ -51,7 +51,7 @@ export interface RunFolderServerOptions {
   readonly mirror?: CheckpointMirror | null;
   /** Finds the files of the run's teacher, if it has one. */
   readonly teacher?: (() => TeacherFiles | Promise<TeacherFiles>) | undefined;
-  /** Is called before the run's model is replaced. */
+  /** Is called before the run's model is replaced. If it throws, the model stays. */
   readonly onReplaceModel?: () => void | Promise<void>;
   /** Sees to room for a worker whose write has lacked it, and returns whether another attempt may succeed. */
   readonly makeRoom?: () => boolean | Promise<boolean>;
@@ -85,7 +85,7 @@ const RUN_FILE =
 const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'makeRoom', 'mirror', 'list', 'prune'];
 
 /** These operations store a checkpoint or the model, and are repeated when they lack room that old checkpoints can make. */
-const REPEATED_FOR_ROOM: readonly string[] = ['claim', 'begin', 'write', 'restoreFirstModel'];
+const REPEATED_FOR_ROOM: readonly string[] = ['claim', 'begin', 'write', 'replaceModel', 'restoreFirstModel'];
 
 export function runFolderServer(options: RunFolderServerOptions): RunFolderServer {
   const { runDirectory, resumePath, mirror = null, teacher, onReplaceModel, makeRoom } = options;

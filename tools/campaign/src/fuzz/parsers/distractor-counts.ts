@@ -1,7 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { readCounts, writeCounts } from '@circlet/worker/parsers';
+import { encodeCounts, readCounts } from '@circlet/worker/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
@@ -18,8 +18,7 @@ export const distractorCountsParser: FuzzedParser = {
     const ahead_MS = Uint32Array.from({ length: 12 }, (_, index) => 7 * index);
     const impostors = Float64Array.from({ length: 8 }, (_, index) => index / 8);
     const counts = { sizes: [1, 3], ranges: [{ first: 0, count: 3 }], numZero: 2, ahead_MS, impostors };
-    writeCounts(path, { model: 'a', data: 'b' }, counts);
-    const valid = readFileSync(path);
+    const valid = encodeCounts({ model: 'a', data: 'b' }, counts);
     const plain = gunzipSync(valid);
     const headerEnd = plain.indexOf('\n');
     const header = treeOf(JSON.parse(plain.toString('utf8', 0, headerEnd)));

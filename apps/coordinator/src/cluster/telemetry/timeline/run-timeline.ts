@@ -1,7 +1,8 @@
-import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { replaceFileSync } from '@circlet/common';
+import { replaceFile } from '@circlet/common';
+import { publishFile } from '@circlet/common/internal';
+import { openToWrite } from '@circlet/common/internal/files';
 import type { ControlBodies } from '@circlet/protocol';
 import type { MemberState } from '../../membership/state.ts';
 import { chromeTrace } from './chrome-trace.ts';
@@ -18,14 +19,14 @@ export interface TraceOptions {
 export interface RunTimeline {
   add(worker: string, trace: ControlBodies['trace']): void;
   /** Writes the trace and returns its path, or null if no worker reached its first step. File errors are thrown. */
-  write(runDirectory: string, members: readonly MemberState[]): string | null;
+  write(runDirectory: string, members: readonly MemberState[]): Promise<string | null>;
 }
 
 export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
   const window = stepWindow(numSteps);
   return {
     add: (worker, trace) => window.add(worker, trace),
-    write(runDirectory, members) {
+    async write(runDirectory, members) {
       const workers = members.map(({ id, rank, join: { host, pid } }) => ({ rank, host, pid, steps: window.of(id) }));
       // Spans of other tracks may come from collective ops that run while a process group forms.
       const hasSteps = workers.some(({ steps }) =>
@@ -33,32 +34,13 @@ export function runTimeline({ path, numSteps }: TraceOptions): RunTimeline {
       );
       if (!hasSteps) return null;
       const file = path ?? join(runDirectory, 'trace.json');
-      writePieces(file, chromeTrace(workers));
+      await (path === undefined ? replaceFile : publishFile)(file, async (draft) => {
+        await using handle = await openToWrite(draft, 'w');
+        await handle.writeFile(chromeTrace(workers));
+      });
       return file;
     },
   };
-}
-
-/** Writing blocks of this size needs few system calls. */
-const BLOCK_CHARACTERS = 1_048_576;
-
-/** Writes a file atomically from pieces. If it throws, no partial file is left. */
-function writePieces(path: string, pieces: Iterable<string>): void {
-  replaceFileSync(path, (partial) => {
-    const file = openSync(partial, 'w');
-    try {
-      let block = '';
-      for (const piece of pieces) {
-        block += piece;
-        if (block.length < BLOCK_CHARACTERS) continue;
-        writeSync(file, block);
-        block = '';
-      }
-      writeSync(file, block);
-    } finally {
-      closeSync(file);
-    }
-  });
 }
 
 type Trace = ControlBodies['trace'];
