@@ -1,9 +1,9 @@
 // Follows the flags of `launch` and `train` into a real job, in this process. Only the workers' processes are replaced.
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { writeCheckpoint } from '@circlet/checkpoint';
+import { runFolderClient, writeCheckpoint, writeSafetensors } from '@circlet/checkpoint';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, styleFor } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
@@ -307,6 +307,56 @@ it('says how many queries a score leaves out, in the status, the metrics and the
   await using resumed = start(flags);
   await resumed.until(() => started.length > 1);
   expect(shownBy(router.mock.calls[1]![0].live)).toMatchObject({ state: { leftOutQueries: 3 } });
+});
+
+it('does not replace a chosen candidate that it cannot keep', async () => {
+  await stoppedRun({});
+  writeFileSync(at('parent/report.json'), JSON.stringify({ steps: 20, candidates: [] }));
+  writeFileSync(at('parent/model.safetensors'), 'chosen');
+  writeFileSync(at('parent/chosen'), 'in the way');
+  const router = vi.spyOn(routing, 'messageRouter');
+  await using job = start({ resume: at('parent'), runDir: at('parent') });
+  await job.until(() => started.length > 0);
+  const folder = runFolderClient(at('parent'), router.mock.calls[0]![0].files.answer);
+  const save = () => folder.saveFile('model.safetensors', (path) => Promise.resolve(writeFileSync(path, 'last')));
+  await expect(save()).rejects.toThrow(failure('CIRCLET_CHECKPOINT_WRITE', at('parent/chosen')));
+  rmSync(at('parent/chosen'));
+  await save();
+  expect(readFileSync(at('parent/chosen/step-000020/model.safetensors'), 'utf8')).toBe('chosen');
+});
+
+it('keeps a teacher that its own run prunes, and resumes with it unless another is named', async () => {
+  await stoppedRun({});
+  await writeSafetensors(at('parent/model.safetensors'), new Map(), { step: '5' });
+  const state = { step: 3, epoch: 1, sampler: {}, random: {}, metadata: {}, model: new Map(), optimizer: new Map() };
+  const router = vi.spyOn(routing, 'messageRouter');
+  const teacherOf = async (flags: Partial<LaunchFlags>, run: string) => {
+    const numStarts = started.length;
+    await using job = start({ ...flags, runDir: at(run) });
+    await job.until(() => started.length > numStarts);
+    await writeCheckpoint(at(run, 'checkpoints'), { ...state, recipe: readFileSync(at(run, 'recipe.yaml'), 'utf8') });
+    const { data } = await router.mock.lastCall![0].files.answer({ operation: 'teacher', name: 'state.json' });
+    return Buffer.from(data ?? []).toString();
+  };
+  const stateAt = (step: number) => readFileSync(at(`parent/checkpoints/step-0000${step}/state.json`), 'utf8');
+  const [first, other] = [stateAt(20), stateAt(10)];
+  const command = { recipe: at('tiny.yaml'), teacher: at('parent'), nodes: 1, nodeRank: 0 };
+  expect(await teacherOf(command, 'one')).toBe(first);
+  rmSync(at('parent/checkpoints/step-000020'), { recursive: true });
+  writeFileSync(at('parent/checkpoints/latest'), 'step-000010\n');
+  expect(await teacherOf(command, 'one')).toBe(first);
+  expect(await teacherOf({ resume: at('one') }, 'two')).toBe(first);
+  expect(await teacherOf({ resume: at('two'), teacher: at('parent') }, 'three')).toBe(other);
+});
+
+it('opens no file for the name of a built-in recipe', async () => {
+  const before = process.cwd();
+  process.chdir(root);
+  onTestFinished(() => process.chdir(before));
+  writeFileSync('retrieval', 'a log');
+  await using job = start({ recipe: 'tiny.yaml' });
+  await job.until(() => started.length > 0);
+  await expect(start({ recipe: './retrieval', check: true }).ended).rejects.toThrow(failure('CIRCLET_RECIPE_INVALID'));
 });
 
 it('gives up on a folder that stays away, but only when nothing is left to do but save the model', async () => {

@@ -238,7 +238,10 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
       error.message += ` ${RANDOM_START}`;
     throw error;
   });
-  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), stored?.teacher?.sha256, log);
+  const folder = resume?.run ?? earlier?.folder;
+  const resumed =
+    folder === undefined ? undefined : { folder, teacher: stored?.teacher, isRestart: resumedFile === undefined };
+  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), resumed, log);
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];

@@ -1,11 +1,12 @@
-import { realpathSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
 import { teacherSha256, weightsNote } from '@circlet/checkpoint/internal';
 import { expandHome, UsageError } from '@circlet/common';
-import { type OverrideValue, overrideWritten, type WrittenRecipe } from '@circlet/recipe';
+import { followLatest } from '@circlet/common/system';
+import { type OverrideValue, overrideWritten, type Recipe, type WrittenRecipe } from '@circlet/recipe';
 import type { PretrainedOptions } from './pretrained/pretrained-model.ts';
-import { type StoredModel, storedModel, storedTeacher } from '../cluster/settings/stored-model.ts';
+import { keptTeacher, type StoredModel, storedModel, storedTeacher } from '../cluster/settings/stored-model.ts';
 import { localModel } from '../cluster/storage/download-run.ts';
 import { importedModel } from './import-weights.ts';
 
@@ -22,17 +23,24 @@ export async function findTeacher(name: string, log: PretrainedOptions['log'], s
  * Pins a recipe's teacher, if it has one: it gets the path, the dimension and the hash of the teacher's weights.
  *
  * @param isNamedByFlag - Whether a flag names the teacher. Otherwise it must have the hash that the recipe has stored.
- * @param resumedHash - The hash of the teacher in the run that this one resumes or restarts.
+ * @param resumed - The run that this one resumes or restarts.
  * @throws UsageError
  */
 export async function withTeacher(
   recipe: WrittenRecipe,
   isNamedByFlag: boolean,
-  resumedHash: string | undefined,
+  resumed: { readonly folder: string; readonly teacher: Recipe['teacher']; readonly isRestart: boolean } | undefined,
   log: PretrainedOptions['log'],
 ): Promise<WrittenRecipe> {
   const { teacher } = recipe;
   if (teacher == null) return recipe;
+  const { model = '', dimension, sha256: resumedHash } = resumed?.teacher ?? {};
+  const named = followLatest(expandHome(teacher.model));
+  // A restart repeats the name of the teacher's run, which may have pruned that checkpoint since.
+  const namesItsRun =
+    resumed?.isRestart === true && existsSync(named) && realpathSync(named) === resolve(model, '../..');
+  if ((teacher.model === model || namesItsRun) && keptTeacher(resumed?.folder, resumedHash) !== null)
+    return overrideWritten(recipe, { teacher: { ...teacher, model, dimension, sha256: resumedHash } as OverrideValue });
   const pinned = (isNamedByFlag ? undefined : teacher.sha256) ?? resumedHash;
   const found = await findTeacher(teacher.model, log, pinned);
   const { source, checkpoint, recipe: own } = found;
