@@ -28,7 +28,7 @@ export const LATEST = 'latest';
 /** This empty file says that the latest checkpoint has not been read back, so the one before it must stay. */
 export const UNVERIFIED_FILE = '.unverified';
 /** The name of the folder in which a checkpoint is being written. Its group is the step. */
-export const DRAFT_NAME: RegExp = /^\.step-(\d{6,})\.partial-\d+$/;
+const DRAFT_NAME = /^\.step-(\d{6,})\.partial-\d+$/;
 
 /** Returns the folder in which a run keeps its checkpoints. */
 export function checkpointFolder(runDirectory: string): string {
