@@ -47,6 +47,7 @@ export const ALL_REDUCE_OPTIONS: Known<AllReduceOptions> = {
   operation: true,
   wire: true,
   bf16Pairs: true,
+  acrossHosts: true,
 };
 
 const CHOICES = { operation: ['sum', 'mean', 'max'], wire: ['fp32', 'bf16'], lane: ['bulk', 'urgent'] } as const;

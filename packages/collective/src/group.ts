@@ -85,4 +85,9 @@ export interface AllReduceOptions extends CollectiveOptions {
    * leaves a rank. `wire` is then ignored, and the operation must be `sum`. Default: false.
    */
   readonly bf16Pairs?: boolean;
+  /**
+   * Reduces only among the ranks that have the same position in their lists of `plan.hosts`, for a caller that does the work
+   * within each host itself. A rank at a position that some host lacks keeps its buffer. Default: false.
+   */
+  readonly acrossHosts?: boolean;
 }

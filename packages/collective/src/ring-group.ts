@@ -32,7 +32,7 @@ import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter
 import { segmentsOf } from './segments.ts';
 import { sendToRoot } from './send-to-root.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
-import { gathersInTwoLevels, type Hosts, oneHost, ringsOf } from './topology.ts';
+import { gathersInTwoLevels, hasTwoLevels, type Hosts, oneHost, ringsOf } from './topology.ts';
 import { treeAllReduce } from './tree/all-reduce.ts';
 import { twoLevelAllGather, twoLevelReduceScatter, type TwoLevelSetting } from './two-level-gather.ts';
 import type { SumKernel } from './wasm-module.ts';
@@ -158,9 +158,14 @@ export function ringGroup(
       const parts = new TensorList(floatBuffers('allReduce', buffer));
       checkOptions('allReduce', options, ALL_REDUCE_OPTIONS);
       // `wire` is the type in which values are sent. With `bf16Pairs`, each float32 word already holds two bfloat16s.
-      const { operation = 'sum', wire = 'fp32', bf16Pairs = false, lane = 'bulk' } = options;
+      const { operation = 'sum', wire = 'fp32', bf16Pairs = false, lane = 'bulk', acrossHosts = false } = options;
       if (bf16Pairs && operation !== 'sum') {
         throw new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`);
+      }
+      if (acrossHosts && (operation === 'mean' || !hasTwoLevels(hosts))) {
+        throw new CollectiveArgumentError(
+          'allReduce: acrossHosts needs several hosts, one with several ranks, and no mean',
+        );
       }
       let kernel: SumKernel = bf16Pairs ? 'sumPairs' : 'sumFloats';
       if (operation === 'max') kernel = 'maxFloats';
@@ -171,7 +176,8 @@ export function ringGroup(
       const bytes = FLOAT_BYTES * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
       const memory = memoryFor(bytes, lane);
-      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, kernel, localCodec: codecs[kernel], memory });
+      const setting = { hosts, lane, kernel, localCodec: codecs[kernel], memory, acrossHosts };
+      const { algorithm, stages } = allReduceBy(chosen, setting);
       const stageOptions = { codec, factor: operation === 'mean' ? 1 / size : 1 };
       await scheduler.run({
         method: 'allReduce',
@@ -181,7 +187,7 @@ export function ringGroup(
         bytesPerElement: codec.bytesPerElement,
         bytes,
         algorithm,
-        busFraction: 2 * peerFraction,
+        busFraction: 2 * (acrossHosts ? 1 - 1 / hosts.length : peerFraction),
         chunkBytes,
         stages: stages.map((stage) => (context) => stage(context, parts, stageOptions)),
       });

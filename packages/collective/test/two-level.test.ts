@@ -48,6 +48,14 @@ describe('ops in two levels', () => {
     expect(await countTraffic({ hosts, algorithm: 'two-level' }, op)).toEqual({ hops, bytesByHost });
   });
 
+  it('send between the hosts as much for shares that the caller has summed as for the whole buffer', async () => {
+    const unequal = [...hosts.slice(0, -1), [20, 21, 22, 23, 24]];
+    const traffic = await countTraffic({ hosts: unequal, algorithm: 'two-level' }, (group) =>
+      group.allReduce(new Float32Array(240 / 4), { ...options, acrossHosts: true }),
+    );
+    expect(traffic).toEqual({ hops: 6, bytesByHost: hosts.map(() => (2 * 5 * 960) / 6) });
+  });
+
   it('take a small urgent all-reduce across six hosts in three hops, with equal bits on all ranks', async () => {
     const bits = new Set<string>();
     const { hops } = await countTraffic({ hosts, algorithm: 'two-level' }, async (group) => {

@@ -6,7 +6,7 @@ import type { SumKernel } from '../wasm-module.ts';
 import type { Algorithm, AllReduce } from './algorithm.ts';
 import { halvingDoublingAllReduce } from './halving-doubling.ts';
 import { ringAllReduce } from './ring.ts';
-import { localPhasesInFrames, localPhasesInMemory, twoLevelAllReduce } from './two-level.ts';
+import { allReduceAcross, localPhasesInFrames, localPhasesInMemory, twoLevelAllReduce } from './two-level.ts';
 
 interface AllReduceSetting {
   /** The ranks of each host. */
@@ -19,6 +19,8 @@ interface AllReduceSetting {
   readonly localCodec: Codec;
   /** Combines them like `localCodec`, in shared memory. */
   readonly kernel: SumKernel;
+  /** Whether the caller performs the phases within the hosts. */
+  readonly acrossHosts: boolean;
 }
 
 /**
@@ -29,8 +31,13 @@ interface AllReduceSetting {
  */
 export function allReduceBy(
   algorithm: Algorithm,
-  { hosts, memory, lane, localCodec, kernel }: AllReduceSetting,
+  { hosts, memory, lane, localCodec, kernel, acrossHosts }: AllReduceSetting,
 ): { readonly algorithm: Algorithm | 'shared-memory'; readonly stages: readonly AllReduce[] } {
+  if (acrossHosts) {
+    // Only the middle stages of neighboring ops overlap.
+    const nothing: AllReduce = () => Promise.resolve();
+    return { algorithm: 'two-level', stages: [nothing, allReduceAcross(hosts, lane === 'urgent', 0), nothing] };
+  }
   if (algorithm === 'halving-doubling') return { algorithm, stages: [halvingDoublingAllReduce] };
   if (algorithm === 'two-level' && hasTwoLevels(hosts)) {
     if (memory !== null && lane === 'bulk') {

@@ -85,7 +85,7 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases, isUrgent: b
   // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
-  // `local` lists the ranks of this host, and `across` the ranks that own the same segment, one on each host.
+  // `local` lists the ranks of this host.
   const segmentsFor = (local: readonly number[], { length }: TensorList): Segment[] => {
     const segmentsByOwner = evenSegments(length, numSegments);
     return local.map((_, localRank) => segmentsByOwner[localRank] ?? { begin: length, end: length });
@@ -96,14 +96,22 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases, isUrgent: b
       const { local } = ringsOf(hosts, context.self);
       if (local.length > 1) await phases[phase](subRing(context, local, stepsBefore), parts, segmentsFor(local, parts));
     };
-  // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
-  const betweenHosts: AllReduce = async (context, parts, { codec, factor }) => {
-    const { local, across } = ringsOf(hosts, context.self);
-    if (across.length === 0) return; // A surplus rank owns no segment.
+  const betweenHosts: AllReduce = (context, parts, options) => {
+    const { local } = ringsOf(hosts, context.self);
     const ownSegment = segmentsFor(local, parts)[local.indexOf(context.self)] as Segment;
-    const ownValues = new TensorList(parts.slices(ownSegment));
+    return allReduceAcross(hosts, isUrgent, stepsWithin)(context, new TensorList(parts.slices(ownSegment)), options);
+  };
+  return [withinHost('reduceScatter', 0), betweenHosts, withinHost('allGather', stepsWithin + stepsAcross)];
+}
+
+/** Returns the middle stage of the hierarchical all-reduce, in which the ranks with one local rank sum their segment. */
+export function allReduceAcross(hosts: Hosts, isUrgent: boolean, stepsBefore: number): AllReduce {
+  // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
+  return async (context, ownValues, { codec, factor }) => {
+    const { across } = ringsOf(hosts, context.self);
+    if (across.length === 0) return; // A surplus rank owns no segment.
     // `ring.rank` is this rank's position in `across`, whereas `context.self` is its global rank.
-    const ring = subRing(interleaved(context), across, stepsWithin);
+    const ring = subRing(interleaved(context), across, stepsBefore);
     // All ranks must add the same terms, so none of them may be rounded on its way.
     if (isUrgent && codec.bytesPerElement === 4 && 4 * ownValues.length * hosts.length <= MAX_GATHERED_BYTES) {
       return gatherAndAdd(ring, across, ownValues, { codec, factor });
@@ -117,7 +125,6 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases, isUrgent: b
     if (factor !== 1) ownValues.slices(segments[ring.rank] as Segment).forEach((sums) => scale(sums, factor));
     await bruckAllGather(ring, across, ownValues, segments, codec);
   };
-  return [withinHost('reduceScatter', 0), betweenHosts, withinHost('allGather', stepsWithin + stepsAcross)];
 }
 
 /** All-reduces by gathering the values of all members, which each of them then adds in the same order. */

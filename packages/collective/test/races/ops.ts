@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { type CollectiveOptions, type Group, subtreesOf } from '../../src/index.ts';
 import { cutAt } from '../support/groups.ts';
 import type { Schedule } from './schedule.ts';
@@ -71,6 +72,28 @@ function allReducePairs(words: Draw): Op {
   };
 }
 
+function allReduceAcrossHosts(draw: Draw): Op {
+  const [wire, cuts] = [draw.schedule.pick(['fp32', 'bf16']), cutsOf(draw)];
+  return async (group, options, own) => {
+    const { hosts } = group.plan;
+    const actual = own(viewOf(Float32Array, valuesOf(draw, group.rank)));
+    const summing = group.allReduce(cutAt(actual, cuts), { ...options, wire, acrossHosts: true });
+    if (hosts.length === 1 || hosts.length === group.size) {
+      await expect(summing).rejects.toThrow('acrossHosts needs');
+      return { actual: [], expected: [] };
+    }
+    await summing;
+    const position = hosts.find((ranks) => ranks.includes(group.rank))!.indexOf(group.rank);
+    const partners = hosts.every(({ length }) => position < length)
+      ? hosts.map((ranks) => ranks[position]!)
+      : [group.rank];
+    return {
+      actual,
+      expected: range(draw.length).map((index) => sum(partners.map((rank) => draw.value(rank, index)))),
+    };
+  };
+}
+
 function allReduceTree(draw: Draw): Op {
   const counts = range(draw.size).map(() => 1 + draw.schedule.below(3));
   const leaves = counts.map((count, rank) => ({ first: sum(counts.slice(0, rank)), count }));
@@ -140,7 +163,16 @@ function barrier({ size }: Draw): Op {
   };
 }
 
-const BUCKETS = [allReduce, allReduce, allReduce, allReduce, allReduce, allReducePairs];
+const BUCKETS = [
+  allReduce,
+  allReduce,
+  allReduce,
+  allReduce,
+  allReduce,
+  allReducePairs,
+  allReduceAcrossHosts,
+  allReduceAcrossHosts,
+];
 const OTHERS = [allReduceTree, allGather, allGather, reduceScatter, reduceScatter, broadcast, sendToRoot, barrier];
 
 /** Draws an op with its arguments and values. Its result is known from its definition. */
