@@ -178,7 +178,7 @@ const GROUPS = {
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-faults': {
-    tests: ['tools/null-gpu/test/bad-gpus.*', 'tools/null-gpu/test/larger-share.*', 'tools/null-gpu/test/nccl.*'],
+    tests: ['tools/null-gpu/test/bad-gpus.*', 'tools/null-gpu/test/larger-share.*', 'tools/null-gpu/test/nccl*'],
     code: [
       'packages/runtime/tensorflow/src/hardware',
       'packages/runtime/tensorflow/src/nccl',

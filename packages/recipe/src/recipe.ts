@@ -308,7 +308,7 @@ export interface CollectiveRecipe {
   readonly streams: number | null;
   /** Unlike `wire`, this rounds gradients on the device, which also halves the copies to the host. */
   readonly bf16Buckets?: { readonly megabytes: number } | null | undefined;
-  /** Whether the GPUs of a run on one node exchange their tensors through NCCL. */
+  /** Whether the GPUs of each node exchange their tensors through NCCL. */
   readonly nccl?: boolean | undefined;
   /** Low-rank gradient compression. The key has no default, which would change the hash of every other recipe. */
   readonly powerSGD?: { readonly rank: number; readonly startStep: number | null } | null | undefined;

@@ -218,7 +218,7 @@ const recipe = z.strictObject({
         .boolean()
         .optional()
         .describe(
-          'true lets the GPUs of a run on one node exchange gradients and statistics directly, through NCCL, and not through the host. It needs XLA. A run on several nodes, or one in which NCCL fails its test, says so and uses the host.',
+          'true lets the GPUs of each node exchange directly, through NCCL, and not through the host. On several nodes, it carries only the gradients. It needs XLA. A run in which NCCL fails its test says so and uses the host.',
         ),
       powerSGD: z
         .strictObject({

@@ -1,4 +1,5 @@
 import { isInstance } from '@circlet/common/internal/realms';
+import type { DeviceLayout } from '@circlet/tensorflow';
 import { compressionState, defaultStartStep } from './compression/compression-state.ts';
 import { embedder } from './embedder.ts';
 import { TrainingPlanError } from './errors.ts';
@@ -88,8 +89,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // world sizes, and `stepsByPhase` runs them in the current group.
   const store = programStore();
   let groups: Groups = { group, devices: null };
-  // Until NCCL has been tried, the graphs that are compiled ahead expect it to work.
-  let hasDeviceGroup = wantsNccl(recipe, engine);
+  // Until NCCL has been tried, the graphs that are compiled ahead expect it to work, on one node.
+  let deviceLayout: DeviceLayout | null = wantsNccl(recipe, engine) ? { numShares: null } : null;
   let stepsByPhase: Partial<Record<Phase, GradientStep>> = {};
   const gradientStepFor = (phasePlan: TrainingPlan, phase: Phase): GradientStep =>
     (stepsByPhase[phase] ??= gradientStep(store, phasePlan, stepPrograms(engine, phasePlan, variables), groups));
@@ -155,8 +156,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     estimateBytes: () => memoryWith(plan, gradientStepFor(plan, 'regular').peakBytes),
     regroup(next, devices = null) {
-      if (next !== null && next.size > 1) hasDeviceGroup = devices !== null;
-      plan = planTraining(options, next && { rank: next.rank, size: next.size, hasDeviceGroup });
+      if (next !== null && next.size > 1) deviceLayout = devices?.layout ?? null;
+      plan = planTraining(options, next && { rank: next.rank, size: next.size, deviceLayout });
       groups = { group: next, devices };
       stepsByPhase = {};
       store.trim();
@@ -165,8 +166,9 @@ export function createTrainer(options: TrainerOptions): Trainer {
     // This compiles one missing graph for another world size, to speed up a later resize, and returns whether it did.
     compileAhead(size) {
       try {
-        const programs = ranksAfterResize(plan, size)
-          .map((rank) => planTraining(options, { rank, size, hasDeviceGroup }))
+        const programs = layoutsAfterResize(deviceLayout, size - plan.ranks.length)
+          .flatMap((layout) => ranksAfterResize(plan, size).map((rank) => ({ rank, size, deviceLayout: layout })))
+          .map((resized) => planTraining(options, resized))
           .map((resized) => planOfPhase(resized, phaseAt(resized, step, totalSteps)))
           .map((phasePlan) => stepPrograms(engine, phasePlan, variables));
         return compileNext(store, programs);
@@ -256,6 +258,11 @@ function ranksAfterResize(plan: TrainingPlan, worldSize: number): number[] {
   const numLost = Math.max(0, plan.ranks.length - worldSize);
   const candidates = Array.from({ length: numLost + 1 }, (_, numLostBelow) => plan.rank - numLostBelow);
   return candidates.filter((rank) => rank >= 0 && rank < worldSize);
+}
+
+/** The ranks that come or go may be those of the smallest node, or of another. */
+function layoutsAfterResize(layout: DeviceLayout | null, change: number): (DeviceLayout | null)[] {
+  return layout?.numShares == null ? [layout] : [{ numShares: Math.max(1, layout.numShares + change) }, layout];
 }
 
 /** Counts the parameters of the whole model, including other ranks' rows of a sharded head. */

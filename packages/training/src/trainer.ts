@@ -89,7 +89,7 @@ export interface Trainer extends AsyncDisposable {
    * Switches to another process group, and divides the micro-batches among its ranks. The variables keep their values.
    * With a sharded head, the rank and the world size must stay the same.
    *
-   * @param devices - The same ranks' group in NCCL, which then carries the tensors of a step.
+   * @param devices - The group of this node's ranks in NCCL, which then carries the tensors of a step.
    * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this world size
    */
   regroup(group: Group | null, devices?: DeviceGroup | null): void;

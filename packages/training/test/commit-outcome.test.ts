@@ -107,6 +107,13 @@ describe('the commit flags in a graph', () => {
     expect(events).toEqual(['hash', 'requests', 'bucket1 8+780']);
   });
 
+  it('stay out of the shares that NCCL has cut, which reach only some ranks', async () => {
+    const share = { ...LAST, acrossHosts: true };
+    const { send, events } = graph([share]);
+    await send(share);
+    expect(events).toEqual(['hash', 'bucket1 8']);
+  });
+
   it('stay out of a graph without buckets, as that of an early micro-batch is', async () => {
     const { send, events } = graph([NORMS]);
     await send(NORMS);

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { locateTensorflow, Nccl } from '@circlet/tensorflow';
+import { expect, it, vi } from 'vitest';
 import { copies, type LogEvent, type ProcessLog, type RunOptions } from '../src/index.ts';
 import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
 
@@ -73,6 +74,7 @@ it.each([
   { flags: ['--workers=2'], capability: '9.0', numWorkers: 2 },
   { flags: ['--min-workers=2'], capability: '9.0', numWorkers: 2 },
   { flags: ['--set=model.batchNorm=per-shard'], capability: '9.0', numWorkers: 2 },
+  { flags: ['--set=head.sharded=true'], capability: '9.0', numWorkers: 2 },
   { flags: [], capability: '7.5', numWorkers: 2 },
 ])(
   'starts $numWorkers for SyncBatchNorm through the host, with $flags at $capability',
@@ -88,4 +90,12 @@ it('says so and uses the host without XLA', async () => {
   const { stdout, logs } = await launch(['--set=xla=false']);
   expect(stdout).toContain('not through NCCL, because worker 0 has no GPU, or trains without XLA');
   expect(logs.flatMap(callsOf)).toEqual([]);
+});
+
+it("keeps NCCL on the loopback and behind random numbers, whatever the user's variables say", async () => {
+  for (const name of ['NCCL_SOCKET_IFNAME', 'NCCL_SOCKET_MAGIC', 'NCCL_COMM_ID']) vi.stubEnv(name, '1');
+  await new Nccl(locateTensorflow().directory).newId();
+  expect(process.env['NCCL_SOCKET_IFNAME']).toBe('=lo');
+  expect(process.env['NCCL_SOCKET_MAGIC']).toMatch(/^0x[\da-f]{16}$/);
+  expect(process.env).not.toHaveProperty('NCCL_COMM_ID');
 });

@@ -1,9 +1,9 @@
-// Connects a generation's GPUs through NCCL. All ranks take the same path: NCCL's if it has worked on each, and else the host's.
+// Connects the GPUs of each node through NCCL. All ranks take the same path: NCCL's if it has worked on each, and else the host's.
 import type { Group } from '@circlet/collective';
 import { windowsOf } from '@circlet/collective/internal';
 import { messageOf } from '@circlet/common';
 import { unlessAborted } from '@circlet/common/internal/waiting';
-import { type DeviceGroup, type Engine, locateTensorflow, Nccl } from '@circlet/tensorflow';
+import { type DeviceGroup, type Engine, locateTensorflow, Nccl, NCCL_ID_BYTES } from '@circlet/tensorflow';
 import { broadcastJson } from '@circlet/training';
 import { checkDeviceGroup } from '@circlet/training/internal';
 
@@ -23,67 +23,78 @@ export interface DeviceGroupOptions {
   readonly log: (level: 'note' | 'warn', text: string) => void;
 }
 
+/** All ranks throw this together, with the reason why they cannot use NCCL. */
+class Unusable extends Error {}
+
 /** Returns null if the generation must exchange through the host. All ranks must call this. */
 export async function formDeviceGroup(options: DeviceGroupOptions): Promise<DeviceGroup | null> {
-  const { group, isAble, signal, log } = options;
-  const useHost = (reason: string): null => {
+  const { group, log } = options;
+  const { hosts } = group.plan;
+  // A rank that is alone on its node has nobody to exchange with directly.
+  if (hosts.length === group.size) return null;
+  try {
+    const devices = await joinAndCheck(options);
+    const across = hosts.length > 1 ? `, within each of their ${hosts.length} nodes` : '';
+    if (group.rank === 0) log('note', `The ${group.size} GPUs exchange directly, through NCCL${across}.`);
+    return devices;
+  } catch (error) {
+    if (!(error instanceof Unusable)) throw error;
     if (group.rank === 0)
-      log('warn', `The workers exchange through the host, and not through NCCL, because ${reason}.`);
+      log('warn', `The workers exchange through the host, and not through NCCL, because ${error.message}.`);
     return null;
-  };
-  if (group.plan.hosts.length > 1) return useHost('they are on several nodes');
-  const unable = await firstProblem(group, isAble ? null : 'has no GPU, or trains without XLA', signal);
-  if (unable !== null) return useHost(unable);
-
-  const library = (nccl ??= new Nccl(locateTensorflow().directory));
-  const loading = library.prepare().then(async () => (group.rank === 0 ? (await library.newId()).toBase64() : null));
-  const id = await unlessAborted(loading.catch(asError), signal);
-  const unloaded = await firstProblem(group, id instanceof Error ? `could not load it (${id.message})` : null, signal);
-  if (unloaded !== null) return useHost(unloaded);
-
-  const groupId = Uint8Array.fromBase64(await broadcastJson(group, 0, id as string | null, "NCCL's ID", signal));
-  const deadline = new AbortController();
-  const timer = setTimeout(() => deadline.abort(new Error(`no answer in ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
-  const ended = AbortSignal.any([signal, windowsOf(group).signal, deadline.signal]);
-  await using attempt = new AsyncDisposableStack();
-  const devices = await joinAndCheck(library, groupId, options, ended).catch(asError);
-  clearTimeout(timer);
-  if (!(devices instanceof Error)) attempt.use(devices);
-  const failed = await firstProblem(
-    group,
-    devices instanceof Error ? `failed its test (${devices.message})` : null,
-    signal,
-  );
-  if (failed !== null) return useHost(failed);
-  if (group.rank === 0) log('note', `The ${group.size} GPUs exchange directly, through NCCL.`);
-  attempt.move();
-  return devices as DeviceGroup;
+  }
 }
 
-async function joinAndCheck(
-  library: Nccl,
-  id: Uint8Array,
-  { engine, group }: DeviceGroupOptions,
-  signal: AbortSignal,
-): Promise<DeviceGroup> {
+async function joinAndCheck(options: DeviceGroupOptions): Promise<DeviceGroup> {
+  const { engine, group, isAble, signal } = options;
+  await agreeOnProblem(options, isAble ? null : 'has no GPU, or trains without XLA');
+  const { hosts } = group.plan;
+  const node = hosts.findIndex((ranks) => ranks.includes(group.rank));
+  const local = hosts[node] as readonly number[];
+  const place = { rank: local.indexOf(group.rank), size: local.length };
+  const layout = { numShares: hosts.length === 1 ? null : Math.min(...hosts.map(({ length }) => length)) };
+
+  const library = (nccl ??= new Nccl(locateTensorflow().directory));
+  const loading = library.prepare().then(() => (place.rank === 0 ? library.newId() : new Uint8Array()));
+  const ownId = await onAllRanks(options, 'could not load it', unlessAborted(loading, signal));
+  const counts = Array.from({ length: group.size }, (_, rank) =>
+    hosts.some(([first]) => first === rank) ? NCCL_ID_BYTES : 0,
+  );
+  const ids = await group.allGather(ownId, counts, { name: "NCCL's IDs", signal });
+  const id = ids.slice(node * NCCL_ID_BYTES, (node + 1) * NCCL_ID_BYTES);
+
+  const deadline = new AbortController();
+  using timer = setTimeout(() => deadline.abort(new Error(`no answer in ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+  const ended = AbortSignal.any([signal, windowsOf(group).signal, deadline.signal]);
   await using joined = new AsyncDisposableStack();
-  const devices = joined.use(await library.join(id, group.rank, group.size, signal));
-  const wrong = await checkDeviceGroup(engine, group);
-  signal.throwIfAborted();
-  const failure = devices.failure() ?? (wrong === null ? null : `a wrong ${wrong}`);
-  if (failure !== null) throw new Error(failure);
+  const joining = library.join(id, place, layout, ended).then((devices) => joined.use(devices));
+  const devices = await onAllRanks(options, 'could not join its group', joining);
+  const checking = checkDeviceGroup(engine, group, layout).then((wrong) => {
+    clearTimeout(timer);
+    ended.throwIfAborted();
+    const failure = devices.failure() ?? (wrong === null ? null : `a wrong ${wrong}`);
+    if (failure !== null) throw new Error(failure);
+  });
+  await onAllRanks(options, 'failed its test', checking);
   joined.move();
   return devices;
 }
 
-/** Returns the problem of the lowest rank that has one, or null. */
-async function firstProblem(group: Group, own: string | null, signal: AbortSignal): Promise<string | null> {
+/** Returns a task's result if it has succeeded on all ranks. @throws Unusable */
+async function onAllRanks<T>(options: DeviceGroupOptions, failure: string, task: Promise<T>): Promise<T> {
+  const problem = await task.then(
+    () => null,
+    (error: unknown) => `${failure} (${messageOf(error)})`,
+  );
+  await agreeOnProblem(options, problem);
+  return await task;
+}
+
+/** @throws Unusable with the problem of the lowest rank that has one */
+async function agreeOnProblem({ group, signal }: DeviceGroupOptions, own: string | null): Promise<void> {
   const counts = Array.from({ length: group.size }, () => 1);
   const flags = await group.allGather(Int32Array.of(Number(own !== null)), counts, { name: 'NCCL', signal });
   const rank = flags.indexOf(1);
-  return rank < 0 ? null : `worker ${rank} ${await broadcastJson(group, rank, own, "NCCL's problem", signal)}`;
-}
-
-function asError(thrown: unknown): Error {
-  return new Error(messageOf(thrown));
+  if (rank >= 0)
+    throw new Unusable(`worker ${rank} ${await broadcastJson(group, rank, own, "NCCL's problem", signal)}`);
 }

@@ -33,7 +33,7 @@ interface Generation {
   /** The coordinator's message with the members and this worker's rank. */
   readonly prepare: ControlBodies['prepare'];
   readonly group: Group;
-  /** The same ranks' group in NCCL, if they have one. */
+  /** The group of this node's ranks in NCCL, if they have one. */
   readonly devices: DeviceGroup | null;
   readonly signal: AbortSignal;
 }
@@ -75,7 +75,7 @@ export function generationWork(
       const warn = (text: string): void => self.log('warn', text);
       // A leaver or a stop must not wait for a newcomer's images, or for the threads in which abandoned steps still compile.
       if (willTrain(prepare)) await self.allReduceTest.run(group, signal);
-      if (willTrain(prepare) && group.size > 1 && recipe.collective.nccl === true) {
+      if (willTrain(prepare) && recipe.collective.nccl === true) {
         const isAble = wantsNccl(recipe, worker.engine) && welcome.withoutXla !== true;
         devices = await formDeviceGroup({ engine: worker.engine, group, isAble, signal, log: self.log });
       }

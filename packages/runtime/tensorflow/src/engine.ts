@@ -99,8 +99,8 @@ export interface ProgramDefinition {
   readonly precision: Precision;
   /** Whether `allReduce` and `allGather` of `@circlet/ops` reach other ranks. If not, they return their inputs. */
   readonly ports: boolean;
-  /** Whether NCCL performs those ops, in the {@link DeviceGroup} that the process is in. It needs `xla`. Default: false. */
-  readonly portsOnDevice?: boolean;
+  /** If this is set, NCCL performs those ops, in the {@link DeviceGroup} that the process is in. It needs `xla`. */
+  readonly portsOnDevice?: DeviceLayout | null;
   /** The number of ranks that SyncBatchNorm spans in a graph with `ports`. Default: 1. */
   readonly worldSize?: number;
   /**
@@ -158,6 +158,8 @@ export interface Port {
   readonly numElements: number;
   /** Whether each float32 word of an all-reduce's buffers holds two bfloat16 values. Default: false. */
   readonly bf16Pairs?: boolean;
+  /** Whether an all-reduce's buffer is this rank's share of its node's sum, which only the other nodes add to. Default: false. */
+  readonly acrossHosts?: boolean;
   /** The number of elements that each rank contributes to an all-gather or receives from a reduce-scatter, in rank order. */
   readonly counts?: readonly number[];
 }
@@ -178,8 +180,15 @@ export interface Collectives {
   reduceScatter?(port: Port, all: Float32Array, signal: AbortSignal): Promise<Float32Array>;
 }
 
+/** All that a graph must know of NCCL's groups. It is the same on all ranks. */
+export interface DeviceLayout {
+  /** On several nodes, a bucket is cut into this many shares, one for each rank of the smallest node. On one node it is null. */
+  readonly numShares: number | null;
+}
+
 /** The GPUs of a node, which exchange their tensors directly. Disposal aborts the ops that are under way. */
 export interface DeviceGroup extends AsyncDisposable {
+  readonly layout: DeviceLayout;
   /** Returns why the group has failed, or null. Ask after reading a result, because a failed op leaves garbage. */
   failure(): string | null;
 }

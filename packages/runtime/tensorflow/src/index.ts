@@ -5,6 +5,7 @@ export { eagerEngine } from './eager-engine.ts';
 export type * from './engine.ts';
 export { OperationError, RunAbandonedError, XlaError } from './errors.ts';
 export { processorHasBf16 } from './hardware/bf16.ts';
+export { NCCL_ID_BYTES } from './nccl/calls.ts';
 export { Nccl } from './nccl/device-group.ts';
 export { type ProductChain, productRate } from './product-rate.ts';
 export { gpusOf, startRuntime, type Device, type Runtime } from './runtime.ts';

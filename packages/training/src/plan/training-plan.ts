@@ -3,7 +3,7 @@ import type { Network } from '@circlet/backbone';
 import type { Group } from '@circlet/collective';
 import { memoryOf, type MemoryRecipe, type Recipe, teacherLoss } from '@circlet/recipe';
 import { microBatchesAt, type Shares } from '@circlet/recipe/internal';
-import type { Engine, HostBuffer, Program } from '@circlet/tensorflow';
+import type { DeviceLayout, Engine, HostBuffer, Program } from '@circlet/tensorflow';
 import { matrixStacks } from '../compression/matrix-stacks.ts';
 import type { Compression } from '../compression/power-sgd.ts';
 import { TrainingPlanError } from '../errors.ts';
@@ -17,8 +17,8 @@ import { buildModel, HEAD, type Model } from './model.ts';
 
 /** A worker's rank and the world size. */
 export interface Place extends Pick<Group, 'rank' | 'size'> {
-  /** Whether the ranks are connected by NCCL. Default: false. */
-  readonly hasDeviceGroup?: boolean;
+  /** This is set if NCCL connects the ranks of each node. */
+  readonly deviceLayout?: DeviceLayout | null;
 }
 
 export interface TrainerOptions {
@@ -112,8 +112,8 @@ export interface TrainingPlan {
   readonly rowCounts: readonly number[];
   /** Whether the graphs contain collective ops, such as the all-reduce of the gradients. */
   readonly hasCollectives: boolean;
-  /** Whether NCCL performs those ops, so that their tensors stay on the device. */
-  readonly portsOnDevice: boolean;
+  /** If this is set, NCCL performs those ops within each node. */
+  readonly portsOnDevice: DeviceLayout | null;
   /** The gradients that PowerSGD compresses; null if all are all-reduced as they are. */
   readonly compression: Compression | null;
 }
@@ -204,7 +204,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     ...split,
     ...accumulation,
     hasCollectives,
-    portsOnDevice: size > 1 && place?.hasDeviceGroup === true,
+    portsOnDevice: size > 1 ? (place?.deviceLayout ?? null) : null,
     compression,
   };
 }

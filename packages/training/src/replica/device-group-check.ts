@@ -1,11 +1,12 @@
+import type { Group } from '@circlet/collective';
 import { allGather, allReduce, allReduceBucket, allReduceMax } from '@circlet/ops';
-import type { Engine } from '@circlet/tensorflow';
+import type { DeviceLayout, Engine } from '@circlet/tensorflow';
 import type * as tf from '@tensorflow/tfjs-core';
-import type { Place } from '../plan/training-plan.ts';
+import { groupCollectives } from '../step/group-collectives.ts';
 import { readAndDispose } from '../step/host-arrays.ts';
 
-/** A tensor this long is exchanged in its own memory, like a large layer's gradient. */
-const LENGTH = 16_384;
+/** A tensor this long is exchanged in its own memory, like a large layer's gradient, and its shares need no padding. */
+const LENGTH = 16_800;
 
 /** The inputs are integers below this prime, so their sums are exact in float32. */
 const PERIOD = 13;
@@ -14,9 +15,10 @@ const inputOf = (rank: number, index: number): number => (index * (rank + 1) + r
 
 /**
  * Runs collective ops of both streams on known values through NCCL, and returns the name of the first one that is wrong, or null.
- * All ranks of the device group must call this.
+ * All ranks of the process group must call this.
  */
-export async function checkDeviceGroup(engine: Engine, { rank, size }: Place): Promise<string | null> {
+export async function checkDeviceGroup(engine: Engine, group: Group, layout: DeviceLayout): Promise<string | null> {
+  const { rank, size } = group;
   const ranks = Array.from({ length: size }, (_, each) => each);
   const sumAt = (index: number): number => ranks.reduce((sum, each) => sum + inputOf(each, index), 0);
   const expected: Record<string, (index: number) => number> = {
@@ -29,23 +31,22 @@ export async function checkDeviceGroup(engine: Engine, { rank, size }: Place): P
     name: 'device-group-check',
     precision: 'fp32',
     ports: true,
-    portsOnDevice: true,
+    portsOnDevice: layout,
     xla: true,
     inputs: { values: { shape: [LENGTH], dtype: 'float32' } },
     variables: {},
     body({ inputs }) {
-      const values = inputs['values'] as tf.Tensor;
+      const own = inputs['values'] as tf.Tensor;
       return {
-        'all-reduce': allReduce(values),
-        maximum: allReduceMax(values),
-        'all-gather': allGather(values, { counts: ranks.map(() => LENGTH), rank }),
-        bucket: allReduceBucket([values], { name: 'bucket' })[0] as tf.Tensor,
+        'all-reduce': allReduce(own),
+        maximum: allReduceMax(own),
+        'all-gather': allGather(own, { counts: ranks.map(() => LENGTH), rank }),
+        bucket: allReduceBucket([own], { name: 'bucket' })[0] as tf.Tensor,
       };
     },
   });
-  const outputs = await program.run({
-    values: Float32Array.from({ length: LENGTH }, (_, index) => inputOf(rank, index)),
-  });
+  const values = Float32Array.from({ length: LENGTH }, (_, index) => inputOf(rank, index));
+  const outputs = await program.run({ values }, { collectives: groupCollectives(group, 'fp32') });
   const results = await Promise.all(Object.keys(expected).map((name) => readAndDispose(outputs[name])));
   const isWrong = (name: string, at: number): boolean =>
     results[at]?.some((value, index) => value !== expected[name]?.(index)) !== false;

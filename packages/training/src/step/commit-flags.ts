@@ -86,7 +86,10 @@ export function withCommitFlags(
   flags: CommitFlags | undefined,
 ): Collectives {
   if (flags === undefined) return collectives;
-  const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
+  // A share reaches only some ranks, so with NCCL the flags travel with the gradient norm.
+  const last = ports.findLast(
+    ({ kind, lane, acrossHosts }) => kind === 'allReduce' && lane === 'bulk' && acrossHosts !== true,
+  );
   return {
     ...collectives,
     async allReduce(port, buffers, signal) {

@@ -245,7 +245,8 @@ async function readLossAndNorms(
 ): Promise<
   Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & Record<'normSyncMs' | 'squaredNormOfSum', number>
 > {
-  const flags = plan.portsOnDevice ? commitFlags : undefined;
+  const graphEndMs = performance.now();
+  const flags = plan.portsOnDevice === null ? undefined : commitFlags;
   await flags?.prepare?.();
   // The graphs' loss and its statistics exclude the losses of the caching pass.
   const [localBackbone = NaN, localHead = NaN, squaredNormOfSum = NaN, loss = NaN, ...statistics] =
@@ -257,7 +258,8 @@ async function readLossAndNorms(
     cached?.loss ?? 0,
     next === undefined ? 0 : 1,
   );
-  const beginMs = performance.now();
+  // A rank without a share of the buckets has waited for the other nodes in NCCL's all-gathers, which end before that read.
+  const beginMs = plan.portsOnDevice?.numShares == null ? performance.now() : graphEndMs;
   if (group !== null && group.size !== 1) {
     // The other ranks add zeros. Unlike an all-reduce, a broadcast would let rank 0 apply a step that no peer finished.
     if (group.rank !== 0) values.fill(0, 0, -1);

@@ -9,13 +9,14 @@ import type { Collectives } from '@circlet/tensorflow';
  */
 export function groupCollectives(group: Group, wire: 'fp32' | 'bf16'): Collectives {
   return {
-    allReduce: ({ name, lane, bf16Pairs = false, operation }, buffers, signal) =>
+    allReduce: ({ name, lane, bf16Pairs = false, acrossHosts = false, operation }, buffers, signal) =>
       // Only gradient buckets may travel in bfloat16. Statistics and losses keep their precision.
       group.allReduce(buffers, {
         name,
         lane,
         signal,
         bf16Pairs,
+        acrossHosts,
         operation: operation ?? 'sum',
         wire: name.startsWith('bucket') ? wire : 'fp32',
       }),

@@ -1,5 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, numElements } from '../dtypes.ts';
+import type { DeviceLayout } from '../engine.ts';
 import type { CollectiveRequest } from './collective-request.ts';
 import { DeviceCollectives } from './device-collectives.ts';
 import { boolAttribute, type Graph, type GraphNode, stringAttribute, typeAttribute } from './graph.ts';
@@ -28,17 +29,29 @@ export interface CollectiveNode extends CollectiveRequest {
 /** Smaller tensors are sent concatenated, because each costs the host 15 µs, as much as copying 64 KiB twice. */
 const MIN_UNCOPIED_ELEMENTS = 16_384;
 
-/** Adds collective ops to a graph. */
+/**
+ * A bucket is padded to a multiple of this many words. That gives 1 to 8 ranks equal shares that start at multiples of 16 bytes,
+ * so the programs that pack and read the bucket stay the same when a node loses a rank.
+ */
+const SHARED_WORDS = 4 * 840;
+
+/**
+ * Adds collective ops to a graph. With NCCL on several nodes, a bucket is reduce-scattered within each node, its shares are
+ * summed between the nodes through the host, and they are then all-gathered. An urgent op would have to leave the graph in
+ * any case, so the host performs all of it.
+ */
 export class CollectiveGraph {
   /** The ops that pass through the host. */
   readonly ops: CollectiveNode[] = [];
-  /** If this is set, it performs all ops instead. */
+  /** If this is set, it performs all ops of a single node, or the buckets' phases within each of several. */
   readonly onDevice: DeviceCollectives | null;
   readonly worldSize: number;
   readonly #graph: Graph;
+  readonly #numShares: number | null;
 
-  constructor(graph: Graph, worldSize: number = 1, isOnDevice: boolean = false) {
-    this.onDevice = isOnDevice ? new DeviceCollectives(graph) : null;
+  constructor(graph: Graph, worldSize: number = 1, layout: DeviceLayout | null = null) {
+    this.onDevice = layout && new DeviceCollectives(graph);
+    this.#numShares = layout?.numShares ?? null;
     this.#graph = graph;
     this.worldSize = worldSize;
   }
@@ -46,6 +59,8 @@ export class CollectiveGraph {
   /** All-reduces float32 tensors in one collective op, and returns their flattened sums in the same order. */
   allReduce(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const name = this.#numbered(request.name);
+    if (this.#numShares !== null && request.lane === 'bulk')
+      return this.#allReduceInShares({ ...request, name }, values);
     const small = values.filter((value) => !isSentSeparately(value));
     const sent = values
       .filter(isSentSeparately)
@@ -63,11 +78,9 @@ export class CollectiveGraph {
    */
   allReduceInBf16(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const graph = this.#graph;
-    const parts = values.map((value) => (value.dtype === DT.BFLOAT16 ? value : graph.cast(value, DT.BFLOAT16)));
-    // A zero pads the length to an even 2N. The buffer then goes from bfloat16 [N, 2] to float32 [N] and back.
-    if (parts.reduce((sum, part) => sum + lengthOf(part), 0) % 2 === 1) {
-      parts.push(graph.cast(graph.constant([1], DT.FLOAT, Float32Array.of(0)), DT.BFLOAT16));
-    }
+    const rounded = (value: GraphNode) => (value.dtype === DT.BFLOAT16 ? value : graph.cast(value, DT.BFLOAT16));
+    // Zeros pad the length to an even 2N. The buffer then goes from bfloat16 [N, 2] to float32 [N] and back.
+    const parts = [...values.map(rounded), ...this.#padding(values, /* valuesPerWord */ 2).map(rounded)];
     const packed = graph.concat(parts);
     const words = graph.bitcast(graph.reshape(packed, [lengthOf(packed) / 2, 2]), DT.FLOAT);
     const [summed] = this.allReduce({ ...request, bf16Pairs: true }, [words]) as [GraphNode];
@@ -82,13 +95,32 @@ export class CollectiveGraph {
     return this.#addOp({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
+  #allReduceInShares(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
+    const devices = this.onDevice as DeviceCollectives;
+    const numShares = this.#numShares as number;
+    const parts = [...values, ...this.#padding(values, /* valuesPerWord */ 1)];
+    const share = devices.scatter(request, this.#graph.concat(parts), numShares);
+    const sent = this.#unshared(share, request.name, request);
+    const [sums] = this.#addOp({ ...request, kind: 'allReduce', acrossHosts: true }, [sent], [lengthOf(sent)]);
+    return this.#graph.split(devices.gather(sums as GraphNode, numShares), parts.map(lengthOf)).slice(0, values.length);
+  }
+
+  /** Returns the zeros, if any, with which the values fill whole words and equal shares. */
+  #padding(values: readonly GraphNode[], valuesPerWord: number): GraphNode[] {
+    const numShares = this.#numShares;
+    const words = numShares === null ? 1 : SHARED_WORDS * (SHARED_WORDS % numShares === 0 ? 1 : numShares);
+    const unit = words * valuesPerWord;
+    const missing = (unit - (values.reduce((sum, value) => sum + lengthOf(value), 0) % unit)) % unit;
+    return missing === 0 ? [] : [this.#graph.constant([missing], DT.FLOAT, new Float32Array(missing))];
+  }
+
   /** Appends a number, so that ops with the same name can be told apart. */
   #numbered(name: string): string {
     return `${name}#${this.ops.length + (this.onDevice?.effects.length ?? 0)}`;
   }
 
   #addOp(request: CollectiveRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
-    if (this.onDevice !== null) return this.onDevice.add(request, sent, resultLengths);
+    if (this.onDevice !== null && this.#numShares === null) return this.onDevice.add(request, sent, resultLengths);
     const graph = this.#graph;
     const index = this.ops.length;
     const outbound = graph.placeholder(`outbound_${index}`, [], DT.RESOURCE);
@@ -116,7 +148,7 @@ export class CollectiveGraph {
   #unshared(value: GraphNode, name: string, { lane }: Pick<CollectiveRequest, 'lane'>): GraphNode {
     const flat = this.#graph.reshape(value, [lengthOf(value)]);
     // NCCL writes an urgent op's result into new memory.
-    if (this.onDevice !== null && lane === 'urgent') return flat;
+    if (this.onDevice !== null && this.#numShares === null && lane === 'urgent') return flat;
     return this.#graph.add1(
       'Snapshot',
       [flat],

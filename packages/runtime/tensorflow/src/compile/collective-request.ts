@@ -11,4 +11,5 @@ export interface CollectiveRequest {
   readonly operation?: 'max';
   /** Whether each float32 word that is sent holds two bfloat16 values. */
   readonly bf16Pairs?: boolean;
+  readonly acrossHosts?: true;
 }

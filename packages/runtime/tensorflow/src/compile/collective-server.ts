@@ -58,6 +58,7 @@ export function createCollectiveServer(
     // With `bf16Pairs`, each float32 word holds two bfloat16 values.
     numElements: node.lengths.reduce((sum, length) => sum + length, 0) * (node.bf16Pairs === true ? 2 : 1),
     ...(node.bf16Pairs === true ? { bf16Pairs: true } : {}),
+    ...(node.acrossHosts && { acrossHosts: true }),
     ...(node.counts === undefined ? {} : { counts: node.counts }),
     ...(node.operation === undefined ? {} : { operation: node.operation }),
     node,

@@ -1,6 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, numElements } from '../dtypes.ts';
-import { ATTRIBUTE } from '../native-binding.ts';
+import { ATTRIBUTE, type OpAttribute } from '../native-binding.ts';
 import { CUSTOM_CALL_TARGET, type NcclCall } from '../nccl/calls.ts';
 import type { CollectiveRequest } from './collective-request.ts';
 import {
@@ -14,11 +14,15 @@ import {
   typeListAttribute,
 } from './graph.ts';
 
+/** This attribute marks a bucket's call, which is a program of its own. */
+export const BETWEEN_SEGMENTS: OpAttribute = boolAttribute('_circlet_between_segments', true);
+
 /**
  * Adds collective ops that NCCL performs on the device, as custom calls of XLA. All ranks must make these calls in one order.
  *
  * An urgent op is part of its segment's program, and takes the result of the one before as a further operand, so that XLA
- * cannot swap them. A gradient bucket has two calls between the segments, which start its all-reduce and wait for it.
+ * cannot swap them. A gradient bucket has two calls between the segments, which start its all-reduce and wait for it. On
+ * several nodes they are a reduce-scatter and an all-gather instead.
  */
 export class DeviceCollectives {
   /** These ops must run even if no other one reads their results, because the other ranks wait for them. */
@@ -39,6 +43,7 @@ export class DeviceCollectives {
           { kind, counts, operation, bf16Pairs },
           [value, ...this.#lastUrgent],
           resultLengths[index],
+          /* isInSegment */ true,
         );
         this.#lastUrgent = [result];
         return result;
@@ -49,7 +54,26 @@ export class DeviceCollectives {
     return sent.flatMap((value) => this.#graph.add('Snapshot', [value], [typeAttribute('T', DT.FLOAT)], 1, arrived));
   }
 
-  #call(call: Omit<NcclCall, 'lengths'>, operands: readonly GraphNode[], resultLength = 1): GraphNode {
+  /** Returns this rank's share of a bucket's sum over the node. A rank beyond the first `numShares` gets garbage. */
+  scatter({ operation, bf16Pairs }: Omit<CollectiveRequest, 'kind'>, bucket: GraphNode, numShares: number): GraphNode {
+    const length = numElements(bucket.shape) / numShares;
+    const counts = new Array<number>(numShares).fill(length);
+    return this.#call({ kind: 'reduceScatter', counts, operation, bf16Pairs }, [bucket], length);
+  }
+
+  /** Concatenates the shares of the node's first `numShares` ranks, on all its ranks. */
+  gather(share: GraphNode, numShares: number): GraphNode {
+    const length = numElements(share.shape);
+    const counts = new Array<number>(numShares).fill(length);
+    return this.#call({ kind: 'allGather', counts }, [share], numShares * length);
+  }
+
+  #call(
+    call: Omit<NcclCall, 'lengths'>,
+    operands: readonly GraphNode[],
+    resultLength = 1,
+    isInSegment = false,
+  ): GraphNode {
     const lengths = operands.map(({ shape }) => numElements(shape));
     const result = this.#graph.add1(
       'XlaCustomCallV2',
@@ -61,6 +85,7 @@ export class DeviceCollectives {
         typeListAttribute('result_dtypes', [DT.FLOAT]),
         { name: 'result_shapes', type: ATTRIBUTE.SHAPE, value: [[resultLength]] },
         stringAttribute('_circlet_call', call.kind),
+        ...(isInSegment ? [] : [BETWEEN_SEGMENTS]),
       ],
     );
     this.effects.push(result.output.oper);

@@ -70,7 +70,7 @@ export class FunctionRunner {
     this.#programName = definition.name;
     this.#functionName = functionName;
     this.#usesXla = definition.xla === true;
-    this.#usesNccl = definition.ports && definition.portsOnDevice === true;
+    this.#usesNccl = definition.ports && definition.portsOnDevice != null;
     this.#callOptions = callOptionsOf(runtime, definition, traced);
     this.#server = createCollectiveServer(runtime, functionName, traced.collectives);
     this.collectives = this.#server.ops;

@@ -1,7 +1,7 @@
 import { DT } from '../dtypes.ts';
 import type { OpAttribute } from '../native-binding.ts';
 import type { Runtime } from '../runtime.ts';
-import { callKindOf } from './device-collectives.ts';
+import { BETWEEN_SEGMENTS } from './device-collectives.ts';
 import { boolAttribute, type GraphNode, type RecordedOp } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
@@ -24,7 +24,7 @@ export const SPLITS_VARIABLE: OpAttribute = boolAttribute('_circlet_splits_varia
 export function isCompiled({ hasUnwantedTf32 }: Runtime, op: RecordedOp): boolean {
   const { type, inputs } = op;
   const operands = inputs.flat();
-  if (callKindOf(op) === 'start' || callKindOf(op) === 'wait') return false;
+  if (op.attributes.includes(BETWEEN_SEGMENTS)) return false;
   if (op.attributes.includes(SPLITS_VARIABLE)) return false;
   if (LACKED_OPS.has(type) || HANDOVER_OPS.has(type) || drawsRandomNumbers(type, operands)) return false;
   return !(hasUnwantedTf32 === true && PRODUCT_OPS.has(type) && operands.some(({ dtype }) => dtype === DT.FLOAT));

@@ -1,6 +1,8 @@
 /** The name under which XLA finds the function that serves a graph's collective ops. */
 export const CUSTOM_CALL_TARGET = 'circlet_collective';
 
+export const NCCL_ID_BYTES = 128;
+
 /**
  * What a compiled program asks of NCCL. XLA passes it back as JSON, with the addresses of the call's operands and result.
  *
@@ -11,7 +13,7 @@ export interface NcclCall {
   readonly kind: 'allReduce' | 'allGather' | 'reduceScatter' | 'start' | 'wait';
   /** The number of float32 words in each operand. */
   readonly lengths: readonly number[];
-  /** The number of values that each rank contributes to an all-gather, or receives from a reduce-scatter. */
+  /** The number of words that each rank contributes to an all-gather, or receives from a reduce-scatter. Further ranks have none. */
   readonly counts?: readonly number[] | undefined;
   readonly operation?: 'max' | undefined;
   /** Whether each word holds two bfloat16 values. */

@@ -2,7 +2,7 @@
 // other ranks returns at once, and is polled until it has ended or the group is aborted.
 import koffi from 'koffi';
 import type { NativeFunction, Pointer } from '../c-api/declarations.ts';
-import { ABORTED, FAILURE, type NcclCall, type ThreadData } from './calls.ts';
+import { ABORTED, FAILURE, NCCL_ID_BYTES, type NcclCall, type ThreadData } from './calls.ts';
 
 /** These are values of ncclResult_t, ncclDataType_t and ncclRedOp_t in nccl.h. */
 const IN_PROGRESS = 7;
@@ -16,11 +16,10 @@ const NON_BLOCKING = 1;
 const DISABLE_TIMING = 2;
 const HIGHEST_PRIORITY = -100;
 
-const ID_BYTES = 128;
 /** Queueing an op takes microseconds, so the first polls do not sleep. */
 const SPIN_MS = 2;
 
-koffi.struct('NcclId', { bytes: koffi.array('uint8_t', ID_BYTES, 'Typed') });
+koffi.struct('NcclId', { bytes: koffi.array('uint8_t', NCCL_ID_BYTES, 'Typed') });
 
 const NCCL = {
   GetUniqueId: 'void *',
@@ -62,6 +61,7 @@ export class Communicator {
   /** Gradient buckets travel on this stream, beside the backward pass. */
   readonly #bucketStream: Pointer;
   readonly #event: Pointer;
+  #size = 0;
 
   constructor({ libraryPath, flags }: ThreadData) {
     this.#nccl = bind(libraryPath, 'nccl', NCCL);
@@ -81,12 +81,13 @@ export class Communicator {
 
   /** Returns a group's address on the loopback, with the random number that admits a rank to it. */
   newId(): Uint8Array {
-    const id = new Uint8Array(ID_BYTES);
+    const id = new Uint8Array(NCCL_ID_BYTES);
     this.#check(this.#nccl.GetUniqueId(id));
     return id;
   }
 
   join(id: Uint8Array, rank: number, size: number): void {
+    this.#size = size;
     this.#finish(this.#nccl.CommInitRank(this.#handle, size, { bytes: id }, rank));
   }
 
@@ -113,30 +114,31 @@ export class Communicator {
   ): unknown[] {
     const nccl = this.#nccl;
     const [group] = this.#handle;
-    const allReduce = (from: Pointer, to: Pointer, length: number, on: Pointer): unknown =>
-      bf16Pairs === true
-        ? nccl.AllReduce(from, to, 2 * length, BFLOAT16, SUM, group, on)
-        : nccl.AllReduce(from, to, length, FLOAT32, operation === 'max' ? MAX : SUM, group, on);
+    /** Returns NCCL's arguments for reducing this many words: the count, the type and the operation. */
+    const reduced = (words = 0): number[] =>
+      bf16Pairs === true ? [2 * words, BFLOAT16, SUM] : [words, FLOAT32, operation === 'max' ? MAX : SUM];
     const at = (index: number): Pointer => buffers.at(index) as Pointer;
     if (kind === 'start')
-      return lengths.map((length, index) => allReduce(at(index), at(index), length, this.#bucketStream));
+      return lengths.map((length, index) =>
+        nccl.AllReduce(at(index), at(index), ...reduced(length), group, this.#bucketStream),
+      );
 
     const input = at(0);
     const result = at(-1);
-    if (kind === 'allReduce') return [allReduce(input, result, lengths[0] as number, stream)];
-    if (new Set(counts).size === 1) {
+    if (kind === 'allReduce') return [nccl.AllReduce(input, result, ...reduced(lengths[0]), group, stream)];
+    if (counts.length === this.#size && new Set(counts).size === 1) {
       return kind === 'allGather'
         ? [nccl.AllGather(input, result, counts[0], FLOAT32, group, stream)]
-        : [nccl.ReduceScatter(input, result, counts[0], FLOAT32, SUM, group, stream)];
+        : [nccl.ReduceScatter(input, result, ...reduced(counts[0]), group, stream)];
     }
-    // NCCL has no ops for unequal parts, so each rank is the root of one op.
+    // NCCL has no ops for unequal parts, so each rank with a part is the root of one op.
     return counts.map((count, root): unknown => {
       const offset = BigInt(
         Float32Array.BYTES_PER_ELEMENT * counts.slice(0, root).reduce((sum, each) => sum + each, 0),
       );
       return kind === 'allGather'
         ? nccl.Broadcast(input, result + offset, count, FLOAT32, root, group, stream)
-        : nccl.Reduce(input + offset, result, count, FLOAT32, SUM, root, group, stream);
+        : nccl.Reduce(input + offset, result, ...reduced(count), root, group, stream);
     });
   }
 

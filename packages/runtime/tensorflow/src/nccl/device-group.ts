@@ -1,11 +1,12 @@
 // Connects the GPUs of a node through NCCL, for the graphs with `portsOnDevice`. A process is in one such group at a time.
+import { randomBytes } from 'node:crypto';
 import { extname } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { startThread } from '@circlet/common/internal';
 import { cLibrary } from '@circlet/common/system';
 import koffi from 'koffi';
 import { libraryPath } from '../cuda-libraries.ts';
-import type { DeviceGroup } from '../engine.ts';
+import type { DeviceGroup, DeviceLayout } from '../engine.ts';
 import { ABORTED, CUSTOM_CALL_TARGET, FAILURE, runsOnDevice, type ThreadData, type ThreadRequest } from './calls.ts';
 
 /** These settings replace the user's, because the group's safety depends on them. */
@@ -14,6 +15,9 @@ const SETTINGS = {
   // The ranks meet on the loopback, and never use a network card.
   NCCL_SOCKET_IFNAME: '=lo',
   NCCL_NET: 'Socket',
+  // Ranks that share no memory exchange over sockets, which by default admit whoever knows a published constant. A listener
+  // tells its number to its peer through the group, so each process may draw its own.
+  NCCL_SOCKET_MAGIC: `0x${randomBytes(8).toString('hex')}`,
   // These would open a status port, and hand out GPU memory over a socket, without asking for the group's random number.
   NCCL_RAS_ENABLE: '0',
   NCCL_CUMEM_ENABLE: '0',
@@ -24,6 +28,8 @@ const SETTINGS = {
 
 /** An abort takes about a second. One that takes this long has hung, and has left the GPU's stream blocked. */
 const ABORT_TIMEOUT_MS = 30_000;
+
+type Place = Readonly<Record<'rank' | 'size', number>>;
 
 /** NCCL in this process. */
 export class Nccl {
@@ -66,7 +72,7 @@ export class Nccl {
     await Promise.allSettled(runsOnDevice);
   }
 
-  /** Rank 0 calls this, and sends the result to the others. It is a secret. */
+  /** A node's first rank calls this, and sends the result to the others. It is a secret. */
   async newId(): Promise<Uint8Array> {
     return (await this.#ask({ kind: 'newId' })) as Uint8Array;
   }
@@ -74,16 +80,17 @@ export class Nccl {
   /**
    * Forms a group, after `prepare`. Dispose of it before the next one is formed.
    *
+   * @param place - The rank and the size count only this node's ranks.
    * @param signal - It aborts the group, whose running programs then end with garbage.
    * @throws if NCCL cannot connect the ranks, or the signal's reason
    */
-  async join(id: Uint8Array, rank: number, size: number, signal: AbortSignal): Promise<DeviceGroup> {
+  async join(id: Uint8Array, { rank, size }: Place, layout: DeviceLayout, signal: AbortSignal): Promise<DeviceGroup> {
     signal.throwIfAborted();
     this.#flags.fill(0);
     let leaving: Promise<void> | undefined;
     const leave = (): Promise<void> => (leaving ??= this.#leave());
     signal.addEventListener('abort', () => void leave(), { once: true });
-    const group = { failure: () => this.#failure(), [Symbol.asyncDispose]: leave };
+    const group = { layout, failure: () => this.#failure(), [Symbol.asyncDispose]: leave };
     await this.#ask({ kind: 'join', id, rank, size });
     const failure = group.failure();
     if (failure === null) return group;
