@@ -1,4 +1,5 @@
 import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
+import type { Gpu } from '@circlet/tensorflow/hardware';
 import { firstInTest } from '@circlet/testing/cases';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -190,6 +191,6 @@ it.each<[string, string[], RegExp]>([
 
 it('does not call several GPUs without bf16 slower than one', () => {
   const recipe = recipeOf('reid-r50', undefined, []);
-  const division = { numWorkers: 4, numMicroBatches: 4, hasSlowGpus: true };
+  const division = { numWorkers: 4, numMicroBatches: 4, gpus: [{ capability: 7.5 } as Gpu] };
   expect(idleGpusWarning(recipe, recipe, division)).toContain('--workers=2');
 });

@@ -3,6 +3,7 @@ import { UsageError } from '@circlet/common';
 import { counted } from '@circlet/common/format';
 import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError } from '@circlet/recipe';
 import { unevenDealCost } from '@circlet/recipe/internal';
+import type { Gpu } from '@circlet/tensorflow/hardware';
 import { whyOneGpuIsFaster } from '../cluster/settings/lone-gpu.ts';
 import { ENOUGH_CLASSES } from '../cluster/settings/micro-batches.ts';
 import { flagValues } from '../cluster/settings/recipe-overrides.ts';
@@ -46,8 +47,8 @@ const CURED = 'The advice above ends this too.';
 interface Division {
   readonly numWorkers: number;
   readonly numMicroBatches: number;
-  /** GPUs without bf16 are so slow that several of them pay even with SyncBatchNorm. */
-  readonly hasSlowGpus?: boolean;
+  /** The workers' GPUs, where they are known. */
+  readonly gpus?: readonly Gpu[];
 }
 
 /**
@@ -204,12 +205,12 @@ function enoughImages({ model }: Recipe, numNodes: number): number {
 export function idleGpusWarning(
   original: OriginalRecipe,
   recipe: Recipe,
-  { numWorkers: numGpus, numMicroBatches, hasSlowGpus = false }: Division,
+  { numWorkers: numGpus, numMicroBatches, gpus = [] }: Division,
   numNodes: number = assumedNodes(numGpus),
 ): string | null {
   const { batch } = recipe;
   const enough = enoughImages(recipe, numNodes);
-  const slower = numGpus === 1 || hasSlowGpus ? null : whyOneGpuIsFaster(recipe);
+  const slower = numGpus === 1 ? null : whyOneGpuIsFaster(recipe, gpus);
   if (slower !== null) return `${numGpus} GPUs will be slower than one, because ${slower}. Use --workers=1.`;
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   const busiest = Math.ceil((Math.ceil(numMicroBatches / numGpus) * batch.global) / numMicroBatches);

@@ -34,8 +34,7 @@ export async function printCheck(
   else if (launch.resume === null && existsSync(recipe.data.source))
     log('note', await lengthNote(recipe, options.numMicroBatches));
   if (recipe.validation.verification?.some(({ source }) => existsSync(source)) === true) await checkPairs(recipe);
-  const division = { ...options, hasSlowGpus: gpus.length > 0 && !hasNativeBf16(gpus) };
-  for (const warning of await batchWarnings(original, recipe, division, numGpuNodes))
+  for (const warning of await batchWarnings(original, recipe, { ...options, gpus }, numGpuNodes))
     log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
@@ -106,7 +105,7 @@ export async function printStart(
         `The GPUs of task ${rank} on ${host} cannot be counted, so the task counts as one missing worker. They all join once their driver answers.`,
     ),
     weightsWarning,
-    ...(await batchWarnings(original, recipe, options, numGpuNodes)),
+    ...(await batchWarnings(original, recipe, { ...options, gpus }, numGpuNodes)),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {
