@@ -15,7 +15,7 @@ const cellsOf = (row: string) => row.split('|').slice(1).map(Number) as [number,
 /** Each run has a number of workers, the share of a step that it waits for the network, and its GPU's time in ms. */
 const PREDICTED = rowsIn(guide).flatMap((row) =>
   [...row.matchAll(/\((0\.\d+)\)/g)].map(
-    ([, efficiency], column) => [cellsOf(row)[0], 1 - Number(efficiency), 37 * (column + 1)] as const,
+    ([, efficiency], column) => [cellsOf(row)[0], 1 - Number(efficiency), column === 1 ? 74 : 37] as const,
   ),
 );
 const LIMITS = [
@@ -61,7 +61,7 @@ const RUNS = [
 ];
 
 it('the log warns of a slow link, and of no run that the scaling guide predicts', () => {
-  expect(PREDICTED.filter(([workers, share]) => workers > 1 && share > 0)).toHaveLength(6);
+  expect(PREDICTED.filter(([workers, share]) => workers > 1 && share > 0)).toHaveLength(9);
   const judged = RUNS.map(({ workers, share, backlog }) => {
     const detect = waitDetector('network');
     const round = { steps: 50, computing: 10 * (1 - share), images: 0, network: 10 * share, slowerWorker: 0 };

@@ -13,6 +13,7 @@ Linux and 8 GB.
   --images=N         the images of each GPU (default 128, or 64 with --compute-ms)
   --compute-ms=N     the device's time for them, as doctor --gpus --recipe prints it (default: 37 for each 128 images)
   --threads=N        a worker's threads in shared memory, which are half of its CPUs, up to 4 (default 4)
+  --nccl-rate=N      predict a run with collective.nccl, whose bus bandwidth within a node is N MB/s
   --measure          first measure the next six values on real ranks of this machine; their defaults are a Xeon's
   --memory-rate=N    MB that one thread all-reduces in a second through shared memory (default ${XEON['memory-rate']})
   --network-rate=N   MB that one worker sends in a second with one core, encrypted (default ${XEON['network-rate']})
@@ -25,7 +26,7 @@ Linux and 8 GB.
 
 function parseOptions(args: readonly string[]) {
   const rates = Object.keys(XEON);
-  const texts = ['images', 'compute-ms', 'threads', ...rates, 'steps'];
+  const texts = ['images', 'compute-ms', 'threads', 'nccl-rate', ...rates, 'steps'];
   const flags = readFlags(args, { texts, switches: ['measure'], usage: USAGE });
   if (flags === null) return null;
   const images = flags.count('images', flags.text('compute-ms') === undefined ? 128 : 64);
@@ -35,6 +36,7 @@ function parseOptions(args: readonly string[]) {
       images,
       deviceSeconds: flags.count('compute-ms', Math.ceil((37 * images) / 128)) / 1000,
       threads: flags.count('threads', 4),
+      ncclBytesPerSecond: flags.text('nccl-rate') === undefined ? undefined : 1e6 * flags.count('nccl-rate', 1),
     },
     givenSpeeds: Object.fromEntries(given) as Partial<HostSpeeds>,
     measure: flags.isSet('measure'),

@@ -6,6 +6,9 @@ import { exchangeEmbeddings, exchangeLabels, exchangeStatistics } from './head-o
 /** PCIe 4 copies this much from or to pinned memory. */
 const BUS_BYTES_PER_SECOND = 25e9;
 
+/** The device is assumed to wait this long for a call to NCCL, besides the time for its bytes. */
+const NCCL_CALL_SECONDS = 100e-6;
+
 const LINK = { bytesPerSecond: (0.94 * 100e9) / 8, latencySeconds: 100e-6 };
 const ADD_BYTES_PER_SECOND = 13e9;
 
@@ -22,6 +25,8 @@ export interface WorkerSpeeds {
   readonly copyBytesPerSecond: number;
   readonly frameSeconds: number;
   readonly roundTripSeconds: number;
+  /** NCCL's bus bandwidth within a node. Without it, the workers exchange through their host. */
+  readonly ncclBytesPerSecond?: number | undefined;
 }
 
 function calibrationOf({
@@ -81,14 +86,14 @@ export async function countStep(workers: number, speeds: WorkerSpeeds): Promise<
 /** Returns the CPU time that the workers of one node spend on the bytes of a step's collective ops. */
 export function cpuSecondsOfNode(traffic: StepTraffic, speeds: WorkerSpeeds): number {
   const networkBytes = traffic.statisticsBytes + traffic.embeddingBytes + traffic.gradientBytes;
-  const memoryBytes = 2 * (PER_NODE - 1) * GRADIENT_BYTES;
+  const memoryBytes = speeds.ncclBytesPerSecond !== undefined ? 0 : 2 * (PER_NODE - 1) * GRADIENT_BYTES;
   return networkBytes / speeds.networkBytesPerSecond + memoryBytes / speeds.memoryBytesPerSecond;
 }
 
 /** A predicted step lasts as long as the device computes, plus these two waits. */
 export interface PredictedStep {
   readonly stepSeconds: number;
-  /** The device's idle time in the head's four round trips through the host. */
+  /** The device's idle time in the head's four collective ops. */
   readonly headWaitSeconds: number;
   /** Its idle time after the backward pass, until the buckets have returned and the ranks have the gradient norm. */
   readonly tailWaitSeconds: number;
@@ -96,7 +101,7 @@ export interface PredictedStep {
 
 /** Simulates a step's collective ops, and adds the host's time and the copies for which the device waits. */
 export function predictStep(workers: number, speeds: WorkerSpeeds): PredictedStep {
-  const { deviceSeconds, roundTripSeconds } = speeds;
+  const { deviceSeconds, roundTripSeconds, ncclBytesPerSecond: nccl } = speeds;
   const [batch, rowBytes] = [workers * speeds.images, 4 * DIMENSION];
   const blocking = (name: string, kind: Exchange['kind'], bytes: number, share: number): Exchange => ({
     name,
@@ -111,28 +116,47 @@ export function predictStep(workers: number, speeds: WorkerSpeeds): PredictedSte
     blocking('head/parts', 'allReduce', 12 * batch, HEAD_SHARE),
     blocking('head/embeddings', 'reduceScatter', batch * rowBytes, HEAD_SHARE),
   ];
+  // With NCCL, a rank downloads only its share of a bucket, or on one node nothing.
+  const copiedShare = nccl === undefined ? 1 : Number(workers > PER_NODE) / PER_NODE;
   const buckets = BUCKETS.map(({ megabytes, share }, index): Exchange => ({
     name: `bucket${index}`,
     kind: 'allReduce',
     lane: 'bulk',
     // A profile counts four bytes for each value.
     bytes: 2e6 * megabytes,
-    readySeconds: Math.min(deviceSeconds, share * deviceSeconds + (1e6 * megabytes) / BUS_BYTES_PER_SECOND),
+    readySeconds: Math.min(
+      deviceSeconds,
+      share * deviceSeconds + (copiedShare * 1e6 * megabytes) / BUS_BYTES_PER_SECOND,
+    ),
   }));
-  const waitFor = (exchanges: readonly Exchange[], threads = speeds.threads): number =>
-    simulate(workers, { ...speeds, threads }, exchanges) - deviceSeconds;
+  const waitFor = (exchanges: readonly Exchange[], changes: Partial<WorkerSpeeds> = {}): number =>
+    simulate(workers, { ...speeds, ...changes }, exchanges) - deviceSeconds;
+  const normSeconds = waitFor([blocking('gradient norm', 'allReduce', 16, 1)]) + roundTripSeconds;
+  const stepWith = (headWaitSeconds: number, bucketSeconds: number): PredictedStep => {
+    const tailWaitSeconds = bucketSeconds + normSeconds;
+    return { stepSeconds: deviceSeconds + headWaitSeconds + tailWaitSeconds, headWaitSeconds, tailWaitSeconds };
+  };
+  if (nccl !== undefined && workers === PER_NODE) {
+    const direct = { threads: 1, memoryBytesPerSecond: nccl };
+    return stepWith(
+      waitFor(head, direct) + head.length * NCCL_CALL_SECONDS,
+      waitFor(buckets, direct) + NCCL_CALL_SECONDS,
+    );
+  }
   // Each 2 MiB of embeddings get a thread. The main thread copies those that it exchanges with other nodes three times.
   const headThreads = workers === PER_NODE ? 1 : Math.min(speeds.threads, Math.ceil((batch * rowBytes) / 2 ** 21));
   const hostCopySeconds = (3 * batch * rowBytes) / PER_NODE / speeds.copyBytesPerSecond;
   // The embeddings and their gradient cross the bus in full and as this rank's share, and five numbers an image twice.
   const headCopySeconds = (2 * (batch + speeds.images) * rowBytes + 2 * 20 * batch) / BUS_BYTES_PER_SECOND;
   const headWaitSeconds =
-    waitFor(head, headThreads) + hostCopySeconds + head.length * roundTripSeconds + headCopySeconds;
+    waitFor(head, { threads: headThreads }) + hostCopySeconds + head.length * roundTripSeconds + headCopySeconds;
   // A copy to the device waits for all queued kernels. So if the host runs ahead, no sum returns during the backward pass.
-  const bucketSeconds = Math.max(waitFor(buckets) + roundTripSeconds, GRADIENT_BYTES / BUS_BYTES_PER_SECOND);
-  const normSeconds = waitFor([blocking('gradient norm', 'allReduce', 16, 1)]) + roundTripSeconds;
-  const tailWaitSeconds = bucketSeconds + normSeconds;
-  return { stepSeconds: deviceSeconds + headWaitSeconds + tailWaitSeconds, headWaitSeconds, tailWaitSeconds };
+  const sumSeconds = waitFor(buckets, nccl === undefined ? {} : { memoryBytesPerSecond: Infinity }) + roundTripSeconds;
+  const bucketSeconds = Math.max(sumSeconds, (copiedShare * GRADIENT_BYTES) / BUS_BYTES_PER_SECOND);
+  if (nccl === undefined) return stepWith(headWaitSeconds, bucketSeconds);
+  // The device itself waits for each bucket's reduce-scatter and all-gather.
+  const phaseSeconds = buckets.length * NCCL_CALL_SECONDS + ((1 - 1 / PER_NODE) * GRADIENT_BYTES) / nccl;
+  return stepWith(headWaitSeconds, bucketSeconds + 2 * phaseSeconds);
 }
 
 /** Returns the seconds of the passes and these ops. */

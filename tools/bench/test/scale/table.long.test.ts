@@ -44,6 +44,21 @@ it('the device waits for the host and the bus however fast the all-reduce is', (
   expect(tailWaitSeconds).toBeCloseTo(130e6 / 25e9 + SPEEDS.roundTripSeconds, 3);
 });
 
+it('NCCL spares one node the host, and several nodes only its work on the buckets', () => {
+  const nccl = { ...SPEEDS, ncclBytesPerSecond: 1e10 };
+  const slowHost = { ...nccl, memoryBytesPerSecond: 1e8 };
+  // The embeddings of 512 images are gathered and scattered, in two of four calls.
+  expect(predictStep(8, slowHost).headWaitSeconds).toBeCloseTo(4e-4 + (2 * (7 / 8) * 512 * 2048) / 1e10, 4);
+  expect(predictStep(8, slowHost).tailWaitSeconds).toBeLessThan(2 * SPEEDS.roundTripSeconds);
+  expect(predictStep(32, nccl).headWaitSeconds).toBe(predictStep(32, SPEEDS).headWaitSeconds);
+  const tailOf = (speeds: typeof nccl) => predictStep(32, speeds).tailWaitSeconds;
+  expect(tailOf(slowHost)).toBeCloseTo(tailOf(nccl), 4);
+  expect(tailOf(nccl) - tailOf({ ...nccl, ncclBytesPerSecond: Infinity })).toBeCloseTo(
+    (2 * (7 / 8) * 130.3e6) / 1e10,
+    4,
+  );
+});
+
 it('threads shorten a step, but all its frames pass through the one main thread', () => {
   const threaded = { ...SPEEDS, threads: 4 };
   expect(predictStep(64, threaded).stepSeconds).toBeLessThan(0.7 * predictStep(64, SPEEDS).stepSeconds);
