@@ -119,7 +119,7 @@ export class Communicator {
       bf16Pairs === true ? [2 * words, BFLOAT16, SUM] : [words, FLOAT32, operation === 'max' ? MAX : SUM];
     const at = (index: number): Pointer => buffers.at(index) as Pointer;
     if (kind === 'start')
-      return lengths.map((length, index) =>
+      return lengths.map((length, index): unknown =>
         nccl.AllReduce(at(index), at(index), ...reduced(length), group, this.#bucketStream),
       );
 
