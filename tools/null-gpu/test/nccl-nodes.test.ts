@@ -40,8 +40,7 @@ async function trainAndKill(cwd: string) {
       // The other ranks then wait for this one, in NCCL or in ZeroMQ.
       const victim = Number(/"pid":(\d+)/.exec(soFar)?.[1]);
       isStopped = process.kill(victim, 'SIGSTOP');
-      const [, url = ''] =
-        /"rank":2,"metrics":"([^"]+)"/.exec(read('events.jsonl')) ?? [];
+      const [, url = ''] = /"rank":2,"metrics":"([^"]+)"/.exec(read('events.jsonl')) ?? [];
       const page = fetch(url).then((reply) => reply.text());
       metrics.resolve(page.finally(() => process.kill(victim, 'SIGKILL')));
     },
@@ -94,27 +93,31 @@ function expectShares(ranks: readonly LogEvent[][], numShares: number, [scatter,
 // Five workers compile twice.
 const timeout = 1_800_000;
 
-it('sends only shares between nodes of two and three GPUs, and goes on when the smaller node loses one', { timeout }, async () => {
-  const cwd = trainingFolder(3);
-  writeFileSync(join(cwd, 'nodes.yaml'), RECIPE);
-  const { metrics, served, small, large } = await trainAndKill(cwd);
-  expect(served.exitCode, served.stdout + served.stderr).toBe(0);
-  // Each of these lines follows a test on known values, which passes through NCCL and ZeroMQ.
-  expect(served.stdout).toMatch(/5 GPUs exchange directly[^]*"worker lost"[^]*4 GPUs exchange directly/);
-  expect(served.stdout).not.toContain('weights were lost');
-  const audit = await circlet('coordinator', ['audit', 'run'], { cwd });
-  expect(audit.stdout).toMatch(/Every sample of the first \d+ steps was trained exactly once/);
-  const survivors = small.filter(({ exitCode }) => exitCode !== null).map(byGroup);
-  const others = large.map(byGroup);
-  const inGroup = (workers: LogEvent[][][], index: number) => workers.map((groups) => groups[index]!);
-  expect(survivors).toHaveLength(1);
-  expectShares(inGroup(survivors, 0), 2, ['reduceScatter', 'allGather']);
-  expectShares(inGroup(others, 0), 2, ['reduce', 'broadcast']);
-  expectShares(inGroup(survivors, 1), 1, ['reduceScatter', 'allGather']);
-  expectShares(inGroup(others, 1), 1, ['reduce', 'broadcast']);
+it(
+  'sends only shares between nodes of two and three GPUs, and goes on when the smaller node loses one',
+  { timeout },
+  async () => {
+    const cwd = trainingFolder(3);
+    writeFileSync(join(cwd, 'nodes.yaml'), RECIPE);
+    const { metrics, served, small, large } = await trainAndKill(cwd);
+    expect(served.exitCode, served.stdout + served.stderr).toBe(0);
+    // Each of these lines follows a test on known values, which passes through NCCL and ZeroMQ.
+    expect(served.stdout).toMatch(/5 GPUs exchange directly[^]*"worker lost"[^]*4 GPUs exchange directly/);
+    expect(served.stdout).not.toContain('weights were lost');
+    const audit = await circlet('coordinator', ['audit', 'run'], { cwd });
+    expect(audit.stdout).toMatch(/Every sample of the first \d+ steps was trained exactly once/);
+    const survivors = small.filter(({ exitCode }) => exitCode !== null).map(byGroup);
+    const others = large.map(byGroup);
+    const inGroup = (workers: LogEvent[][][], index: number) => workers.map((groups) => groups[index]!);
+    expect(survivors).toHaveLength(1);
+    expectShares(inGroup(survivors, 0), 2, ['reduceScatter', 'allGather']);
+    expectShares(inGroup(others, 0), 2, ['reduce', 'broadcast']);
+    expectShares(inGroup(survivors, 1), 1, ['reduceScatter', 'allGather']);
+    expectShares(inGroup(others, 1), 1, ['reduce', 'broadcast']);
 
-  for (const [bucket, bytes] of Object.entries(BUCKETS)) {
-    const counted = (name: string) => Number(new RegExp(`${name}{.*bucket="${bucket}#.*} (\\d+)`).exec(metrics)?.[1]);
-    expect(counted('collective_bytes_total') / counted('collective_duration_seconds_count')).toBe(bytes / 2);
-  }
-});
+    for (const [bucket, bytes] of Object.entries(BUCKETS)) {
+      const counted = (name: string) => Number(new RegExp(`${name}{.*bucket="${bucket}#.*} (\\d+)`).exec(metrics)?.[1]);
+      expect(counted('collective_bytes_total') / counted('collective_duration_seconds_count')).toBe(bytes / 2);
+    }
+  },
+);
