@@ -11,6 +11,7 @@ import { failure } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { pointLatestAt } from '../src/checkpoint-folder.ts';
 import {
+  CheckpointWriteError,
   draftCheckpoint,
   latestCheckpoint,
   PIECE_VALUES,
@@ -209,6 +210,24 @@ it.each(['probe', 'makeRoom', 'mirror'])('the coordinator answers `%s` while its
   const { answer } = runFolderServer({ runDirectory: run, resumePath: '', onReplaceModel: () => NEVER });
   void answer({ operation: 'replaceModel' });
   expect(await answer({ operation, isCheckpoint: true })).toBeTypeOf('object');
+});
+
+describe('a model that must stay', () => {
+  const refusing = (): RunFolder => {
+    const onReplaceModel = () => Promise.reject(new Error('no copy'));
+    return runFolderClient(run, runFolderServer({ runDirectory: run, resumePath: '', onReplaceModel }).answer);
+  };
+
+  it('still lets rank 0 take the rows that the other ranks send for the new one', async () => {
+    writeFileSync(join(run, 'model.safetensors'), 'chosen');
+    const write = vi.fn((path: string) => writeFile(path, 'new'));
+    await expect(refusing().saveFile('model.safetensors', write)).rejects.toThrow(CheckpointWriteError);
+    expect([write.mock.calls.length, fs.readFileSync(join(run, 'model.safetensors'), 'utf8')]).toEqual([1, 'chosen']);
+  });
+
+  it('is not taken for a first model whose upload has failed', async () => {
+    await expect(refusing().restoreFirstModel('')).rejects.not.toBeInstanceOf(CheckpointWriteError);
+  });
 });
 
 it.each<[string, (folder: RunFolder) => Promise<unknown>]>([

@@ -176,10 +176,6 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     const confirmMayWrite = (): Promise<void> => claimed.then(confirmPermit);
     return guardFolder(path, isShared ? { confirmMayWrite, makeRoom } : {});
   };
-  const announceModel = (): Promise<unknown> =>
-    request('replaceModel').catch((error: unknown) => {
-      throw new CheckpointWriteError(join(path, MODEL_FILE), error);
-    });
   const throwUnreadable = (error: unknown): never => {
     // Only errors of a file system, such as ENOSPC, lack an explanation.
     throw systemErrorName(error) !== undefined ? new CheckpointUnreadableError(checkpoints, error) : error;
@@ -251,8 +247,9 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     async saveFile(name, write, signal) {
       const saved = join(path, name);
       using _guard = await claim();
-      if (name === MODEL_FILE) await announceModel();
-      if ((await storage()).isShared) {
+      // A model that may not be stored is still written to the staging folder, because other ranks send rows for it.
+      const permitted = name === MODEL_FILE ? request('replaceModel') : Promise.resolve({});
+      if ((await permitted.catch(() => null)) !== null && (await storage()).isShared) {
         await write(saved);
         return await mirror(name, { name }, signal);
       }
@@ -261,6 +258,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       await write(local);
       const target = { upload: randomId(), name };
       try {
+        await permitted;
         await uploadFile(local, target, abortable(request, signal));
         await abortable(request, signal)('commit', { ...target, sha256: await sha256Of(local) });
       } catch (error) {
@@ -290,7 +288,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     },
     async restoreFirstModel(sha256, signal) {
       using _guard = await claim();
-      await announceModel();
+      await request('replaceModel');
       await abortable(request, signal)('restoreFirstModel', { sha256 });
       return await mirror(MODEL_FILE, { name: MODEL_FILE }, signal);
     },
