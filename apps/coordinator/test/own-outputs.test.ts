@@ -24,7 +24,7 @@ import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
-import { withdrawScores } from '../src/cluster/job/run-files.ts';
+import { keepChosenModel, withdrawScores } from '../src/cluster/job/run-files.ts';
 import { runDirectoryAt } from '../src/cluster/run-folder/run-directory.ts';
 import { trainedRun } from './support/trained-run.ts';
 
@@ -171,6 +171,13 @@ describe('an output', () => {
     symlinkSync(at('photos'), join(resumed.folder, 'report/photos'), 'junction');
     await withdraw();
     expect([moved().toSorted(), readdirSync(at('photos/c0')).length]).toEqual([['loss.svg', 'notes.txt', 'photos'], 4]);
+  });
+
+  it('keeps the model of a run whose report is damaged, so that the next model can be written', async () => {
+    put('cut/report.json', '{ "steps": 2');
+    put('cut/model.safetensors', 'chosen');
+    const kept = await keepChosenModel(runDirectoryAt(at('cut'), null, () => new Date()));
+    expect(readFileSync(join(kept ?? '', 'model.safetensors'), 'utf8')).toBe('chosen');
   });
 
   it('keeps the model, and an export that the model was fine-tuned from', async () => {

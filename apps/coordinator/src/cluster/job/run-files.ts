@@ -20,6 +20,7 @@ import {
   STATE_FILE_NAME,
   TRAINED_RECIPE_FILE,
 } from '../run-folder/file-names.ts';
+import { tryParseJson } from '../run-folder/json-file.ts';
 import { removeRun } from '../run-folder/own-files.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
@@ -97,7 +98,9 @@ function reopen(directory: RunDirectory): RunDirectory {
 export async function keepChosenModel({ path }: RunDirectory): Promise<string | null> {
   const file = join(path, 'report.json');
   if (!existsSync(file)) return null;
-  const { candidates, steps } = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as Report;
+  const report = tryParseJson(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as Report | undefined;
+  // A damaged report may have had candidates.
+  const { candidates, steps } = report ?? { candidates: [], steps: 0 };
   if (candidates === undefined) return null;
   const first = join(path, CHOSEN_FOLDER, checkpointName(steps));
   let folder = first;
