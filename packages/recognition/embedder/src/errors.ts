@@ -72,7 +72,7 @@ export class PageNotBuiltError extends EmbedderError {
   }
 }
 
-/** The page could not be written. No partial file is left. */
+/** The page could not be written. */
 export class PageWriteError extends EmbedderError {
   readonly code = 'CIRCLET_EMBEDDER_PAGE_WRITE';
 

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pageHead } from '@circlet/api-page';
 import { escapeHtml } from '@circlet/common/format';
@@ -32,35 +32,22 @@ export function mustHavePage(assetFolder: URL = BUILT_PAGE_FOLDER): void {
  */
 export async function writePage(
   path: string,
-  { parts: assetFolder = BUILT_PAGE_FOLDER, ...options }: PageOptions,
+  { folder, name, colours, parts: assetFolder = BUILT_PAGE_FOLDER }: PageOptions,
 ): Promise<void> {
   mustHavePage(assetFolder);
   try {
-    await write(path, { parts: assetFolder, ...options });
-  } catch (cause) {
-    await rm(path, { force: true });
-    throw new PageWriteError(path, (cause as Error).message, { cause });
-  }
-}
-
-/** Writes the page that compares two images as one HTML file, with its script, styles and model inlined. */
-async function write(
-  path: string,
-  { folder, name, colours, parts: assetFolder }: Required<PageOptions>,
-): Promise<void> {
-  const read = (fileName: string): string => readFileSync(new URL(fileName, assetFolder), 'utf8');
-  const [program, style] = [read('page.js'), `${colours}\n${read('page.css')}`];
-  const side = (id: string, title: string): string =>
-    read('side.html').replaceAll('{side}', id).replaceAll('{title}', title);
-  // A replacer function keeps `$` in the inserted text from being read as a pattern.
-  const body = read('body.html')
-    .replace('{name}', () => escapeHtml(name))
-    .replace('{sides}', () => side('first', 'First image') + side('second', 'Second image'));
-  const model = JSON.parse(readFileSync(join(folder, 'model.json'), 'utf8')) as io.ModelJSON;
-  const { modelTopology, signature, userDefinedMetadata, weightsManifest } = model;
-  const weightSpecs = weightsManifest.flatMap(({ weights }) => weights);
-  const file = await open(path, 'w');
-  try {
+    const read = (fileName: string): string => readFileSync(new URL(fileName, assetFolder), 'utf8');
+    const [program, style] = [read('page.js'), `${colours}\n${read('page.css')}`];
+    const side = (id: string, title: string): string =>
+      read('side.html').replaceAll('{side}', id).replaceAll('{title}', title);
+    // A replacer function keeps `$` in the inserted text from being read as a pattern.
+    const body = read('body.html')
+      .replace('{name}', () => escapeHtml(name))
+      .replace('{sides}', () => side('first', 'First image') + side('second', 'Second image'));
+    const model = JSON.parse(readFileSync(join(folder, 'model.json'), 'utf8')) as io.ModelJSON;
+    const { modelTopology, signature, userDefinedMetadata, weightsManifest } = model;
+    const weightSpecs = weightsManifest.flatMap(({ weights }) => weights);
+    await using file = await open(path, 'w');
     await file.write(pageHead(`Compare two images: ${name}`, style, program));
     await file.write(body);
     const json = JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs });
@@ -74,8 +61,8 @@ async function write(
       }
     }
     await file.write(`<script>${program}</script>\n</body>\n</html>\n`);
-  } finally {
-    await file.close();
+  } catch (cause) {
+    throw new PageWriteError(path, (cause as Error).message, { cause });
   }
 }
 

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { replaceFileSync } from '@circlet/common';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { RENDEZVOUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
-import { makeFolder } from '../run-folder/run-directory.ts';
 import { type JobStatus, readStopRequest, thisProcess } from '../run-folder/status-file.ts';
 import type { TaskStop } from './task-stop.ts';
 

@@ -10,8 +10,6 @@ import { SupersededError } from '../../errors.ts';
 import { LOCK_FILE, RENDEZVOUS_FILE, SECRET_FILE, STOP_FILE } from './file-names.ts';
 import { runFileKind } from './own-files.ts';
 
-export { makeFolder };
-
 /** These files may be written before the run begins, so they do not count as content. */
 const JOB_FILES = [LOCK_FILE, SECRET_FILE, RENDEZVOUS_FILE, STOP_FILE];
 

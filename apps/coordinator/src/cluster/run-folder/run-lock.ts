@@ -31,9 +31,9 @@ import {
 } from '@circlet/common/internal';
 import { guardFolder, lacksRoom, systemErrorName } from '@circlet/common/internal/files';
 import { processInfo } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { LOCK_FILE } from './file-names.ts';
-import { makeFolder } from './run-directory.ts';
 import { readStatus } from './status-file.ts';
 
 // The lock of a run folder is a lease, which its holder renews by advancing the file's modification time.

@@ -15,9 +15,9 @@ import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, EXIT, messageOf } from '@circlet/common';
 import { spawnNode } from '@circlet/common/internal';
 import { processInfo } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { STOP_FILE } from '../../run-folder/file-names.ts';
 import { tryParseJson } from '../../run-folder/json-file.ts';
-import { makeFolder } from '../../run-folder/run-directory.ts';
 import { readIfPresent } from '../../run-folder/status-file.ts';
 import { appendState, readStopFile, TASK_VARIABLE } from './detached-task.ts';
 import {
