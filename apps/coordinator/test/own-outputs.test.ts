@@ -4,11 +4,13 @@ import {
   cpSync,
   existsSync,
   globSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -139,6 +141,28 @@ describe('an output', () => {
     put(file, 'mine');
     for (const repeated of firstInTest(1, [line, line])) await circlet(repeated);
     expect(movedAside(file)).toEqual(['mine']);
+  });
+
+  it.each([
+    ['photos/c0/0.pgm', 'inspect @photos --sheet=@photos/c0/0.pgm'],
+    ['tiny.yaml', 'launch --recipe=@tiny.yaml --data=@photos --workers=1 --check --trace=@tiny.yaml'],
+    ['step/model.safetensors', `${EXPORT}=safetensors --out=@step/model.safetensors`],
+    ['photos/c0/2.pgm', 'evaluate --model=@model --data=@photos --protocol=verification --curve=@photos/c0/2.pgm'],
+  ])('does not move %s, which an input or a checkpoint needs', async (file, line) => {
+    for (const name of ['state.json', 'model.safetensors']) put(`step/${name}`, 'checkpoint');
+    const before = readFileSync(at(file));
+    expect(await circlet(line, EXIT.USAGE).then(() => at(file), String)).toContain(at(file));
+    expect(readFileSync(at(file))).toEqual(before);
+  });
+
+  it.skipIf(process.platform === 'win32')('fills a prepared file in place, and writes through a link', async () => {
+    writeFileSync(at('private.jpg'), '', { mode: 0o600 });
+    symlinkSync('private.jpg', at('link.jpg'));
+    await circlet('inspect @photos --skip-copies --sheet=@link.jpg');
+    const first = statSync(at('private.jpg'));
+    expect([first.size > 0, first.mode & 0o777]).toEqual([true, 0o600]);
+    await circlet('inspect @photos --skip-copies --unseen-every=0 --sheet=@link.jpg');
+    expect([lstatSync(at('link.jpg')).isSymbolicLink(), movedAside('private.jpg')]).toEqual([true, []]);
   });
 
   it('deletes only the plots that its list names, even in a copy of the folder', async () => {

@@ -124,6 +124,7 @@ export async function replaceOutput(path: string, write: (partial: string) => Pr
 
 /** Gives a complete file its final path. Where no rename leads there, it is copied, and `from` stays. */
 export async function putInPlace(from: string, to: string): Promise<void> {
+  if (resolve(from) === resolve(to)) return;
   await mkdir(dirname(to), { recursive: true });
   await rename(from, to).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EXDEV' && error.code !== 'ENOSYS') throw error;

@@ -1,9 +1,9 @@
 // Each output has a list of the files that Circlet wrote, with their hashes, in the format of `sha256sum`. Only a file
 // that the list names and nobody has changed is replaced or deleted. Any other file that is in the way moves aside.
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, lstatSync, openSync, readdirSync, statSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { closeSync, existsSync, lstatSync, openSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve, sep } from 'node:path';
 import { isPartial, partialOf } from './atomic-write.ts';
 import { cacheFolder } from './cache-folder.ts';
 import { CircletError, messageOf, UsageError } from './errors.ts';
@@ -13,10 +13,12 @@ import { draftPathOf, putInPlace, writeToBucket } from './mounted-buckets.ts';
 import { makeFolder, tryRemove, warn } from './writable-folders.ts';
 
 type Failure = new (message: string, options?: ErrorOptions) => Error;
+type Inputs = readonly (string | null | undefined)[];
 type Write = (draft: string) => unknown;
 
 /** Another process may just be trying the folder, or may have been killed at that. */
 const PROBE_NAME = /^\.probe-[\da-f-]{36}/;
+const STREAM = /^\/dev\/(?:std|fd\/)/;
 
 /** Returns the list of an output that is a folder. Outputs of several kinds may share one. */
 export function listOf(folder: string, kind: string): string {
@@ -33,21 +35,31 @@ export async function publishFolder(folder: string, kind: string, write: Write):
   });
 }
 
-/** Has `write` create a file, which then replaces `path`. Its list is in the user's cache. @throws UsageError, or `Failure` */
+/** The list of a single file is in the user's cache, so that the file needs no companion. */
+function listOfFile(path: string): string {
+  return join(cacheFolder(), 'outputs', createHash('sha256').update(resolve(path)).digest('hex'));
+}
+
+/** Has `write` create a file, which then replaces `path`. @throws UsageError, or `Failure` */
 export async function publishFile(path: string, write: Write, Failure: Failure = UsageError): Promise<void> {
-  const list = join(cacheFolder(), 'outputs', createHash('sha256').update(resolve(path)).digest('hex'));
   await withDraft(path, path, Failure, async (draft) => {
     await write(draft);
-    if (draft !== path) await publish(dirname(path), list, new Map([[basename(path), draft]]));
+    if (holdsData(draft) && !STREAM.test(draft))
+      await publish(dirname(path), listOfFile(path), new Map([[basename(path), draft]]));
   });
+}
+
+/** Publishes a file at `path`, or where a link there leads. @throws UsageError, or `Failure` */
+export function writeOutput(path: string, content: string | Uint8Array, Failure?: Failure): Promise<void> {
+  const target = existsSync(path) && statSync(path).isFile() && !STREAM.test(path) ? realpathSync(path) : path;
+  return publishFile(target, (draft) => writeFile(draft, content), Failure);
 }
 
 async function withDraft(output: string, near: string, Failure: Failure, work: Write): Promise<void> {
   let draft = near;
   try {
-    // A pipe or a terminal is written directly.
-    const isStream = /^\/dev\/(?:std|fd\/)/.test(near) || (existsSync(near) && !holdsData(near, /* minBytes */ 0));
-    if (!isStream) draft = partialOf(await draftPathOf(near));
+    // A pipe or a terminal is written directly. So is an empty file, which may be a mount or have a chosen mode.
+    if (!STREAM.test(near) && (!existsSync(near) || holdsData(near))) draft = partialOf(await draftPathOf(near));
     await work(draft);
   } catch (cause) {
     const message = messageOf(cause).replaceAll(draft, output);
@@ -120,8 +132,21 @@ export function assertUnused(flag: string, paths: readonly string[], Failure: Fa
   );
 }
 
+/** Refuses a file that must not move: an input, an unlisted file within one, or a model. @throws UsageError, or `Failure` */
+export function assertNotNeeded(flag: string, path: string, inputs: Inputs, Failure?: Failure): void {
+  if (!holdsData(path) || STREAM.test(path)) return;
+  const real = realpathSync(path);
+  const isModel = basename(real) === 'model.safetensors';
+  const isStored = isModel && ['recipe.yaml', 'state.json'].some((name) => existsSync(join(dirname(real), name)));
+  const holdsIt = (input: string): boolean =>
+    real === input || (real.startsWith(join(input, sep)) && !existsSync(listOfFile(real)));
+  if (isStored || inputs.some((input) => input != null && existsSync(input) && holdsIt(realpathSync(input))))
+    assertUnused(flag, [resolve(path)], Failure);
+}
+
 /** Checks an output file before hours of work. @throws UsageError, or `Failure` */
-export function assertWritable(flag: string, path: string, Failure: Failure = UsageError): void {
+export function assertWritable(flag: string, path: string, inputs: Inputs, Failure: Failure = UsageError): void {
+  assertNotNeeded(flag, path, inputs, Failure);
   try {
     closeSync(openSync(path, 'a'));
   } catch (cause) {
@@ -146,10 +171,10 @@ export function pathsIn(folder: string): string[] {
 }
 
 /** An empty file, a pipe or a terminal has nothing to lose. A path that cannot be reached fails when it is written. */
-function holdsData(path: string, minBytes = 1): boolean {
+function holdsData(path: string): boolean {
   try {
     const stats = statSync(path);
-    return stats.isDirectory() || (stats.isFile() && stats.size >= minBytes);
+    return stats.isDirectory() || (stats.isFile() && stats.size > 0);
   } catch {
     return false;
   }

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { bucketLimitOf, workingPathOf } from '@circlet/common/internal';
+import { assertNotNeeded, bucketLimitOf, workingPathOf } from '@circlet/common/internal';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
 import {
@@ -317,7 +317,7 @@ function membershipOptions(
 }
 
 /** Parses `--trace`. @throws UsageError if the file could never be written, so that this shows before training */
-function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOptions | null {
+function traceOptions({ trace, traceSteps: numSteps, recipe, data }: LaunchFlags): TraceOptions | null {
   if (trace === undefined) return null;
   if (trace === true) return { path: undefined, numSteps };
   const path = resolve(trace);
@@ -325,5 +325,6 @@ function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOption
   if (isFolder || !existsSync(dirname(path))) {
     throw new UsageError(`--trace: expected a file in a folder that exists, got '${trace}'`);
   }
+  assertNotNeeded('--trace', path, [recipe, data]);
   return { path, numSteps };
 }

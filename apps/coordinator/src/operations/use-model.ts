@@ -99,7 +99,7 @@ export async function withDownloads<Options extends { readonly model?: string; r
   return { ...options, model, source: isS3Url(named) || isHubUrl(named) ? named : resolve(named) };
 }
 
-function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<'evaluate'>): void {
+function assertSplittable({ protocol, part, counts, merge, curve, data }: TaskOptions<'evaluate'>): void {
   if (protocol !== 'megaface') {
     throw new UsageError(
       `--workers only applies to --protocol=megaface, got ${protocol ?? 'none'}. Omit --workers, or choose that protocol.`,
@@ -109,7 +109,7 @@ function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<
     throw new UsageError('--workers counts and merges all parts itself, so omit --part, --counts and --merge.');
   }
   // The process that writes the curve starts only after hours of counting.
-  if (curve !== undefined) assertWritable('--curve', curve);
+  if (curve !== undefined) assertWritable('--curve', curve, [data]);
 }
 
 /** Counts one part of MegaFace's distractors into each file, in parallel and on one GPU each. The first failure ends all parts. */

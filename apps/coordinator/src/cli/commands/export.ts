@@ -1,9 +1,9 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { weightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
-import { assertUnused, publishFile, publishFolder } from '@circlet/common/internal';
+import { assertNotNeeded, publishFile, publishFolder } from '@circlet/common/internal';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
@@ -64,7 +64,7 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   assertFlagsFitFormat(flags);
   const found = storedModel(await localModel(model));
   const { recipe } = found;
-  if (isNeeded(out, [found.path, recipe.model.initialWeights ?? ''])) assertUnused('--out', [resolve(out)]);
+  assertNotNeeded('--out', out, [found.path, recipe.model.initialWeights]);
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   if (recipe.model.onnx !== undefined) assertKeepsGraph({ format, fold, names });
   // The weight readers are imported here, so that other commands start without them.
@@ -131,13 +131,6 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
       `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${namingNote}\n`,
   );
   return EXIT.OK;
-}
-
-/** A run's model must stay where it is, and so must the `inputs`, which may be exports themselves. */
-function isNeeded(out: string, inputs: readonly string[]): boolean {
-  if (!existsSync(out)) return false;
-  const isOfRun = basename(out) === 'model.safetensors' && existsSync(join(dirname(out), 'recipe.yaml'));
-  return isOfRun || inputs.some((input) => existsSync(input) && realpathSync(input) === realpathSync(out));
 }
 
 function printThreshold(threshold: Threshold | null, model: string): void {

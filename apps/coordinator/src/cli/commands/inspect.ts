@@ -1,9 +1,8 @@
-import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '@circlet/common';
-import { publishFile } from '@circlet/common/internal';
+import { assertNotNeeded, makeOutputFolder, writeOutput } from '@circlet/common/internal';
 import { phaseProgress } from '@circlet/common/progress';
-import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
+import { inWritableCache } from '@circlet/common/internal/folders';
 import {
   contactSheet,
   countTrainedClasses,
@@ -102,6 +101,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
       '--gallery shows wrong labels, which takes a model. Add --model=runs/latest, or leave it out.',
     );
   }
+  if (flags.sheet !== undefined) assertNotNeeded('--sheet', flags.sheet, [source]);
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
   const unseenEvery = flags.unseenEvery === undefined ? undefined : wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
@@ -111,7 +111,11 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const faces = detector && (await findFacesInWorker(dataset, detector, { device, threads }));
   const { jpeg, ...sheet } = await contactSheet(faces?.dataset ?? dataset, splitOf);
   const wantedPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
-  const sheetPath = await inWritableCache(wantedPath, (path) => writeSheet(path, jpeg));
+  const sheetPath = await inWritableCache(wantedPath, async (path) => {
+    makeOutputFolder('--sheet', dirname(path));
+    await writeOutput(path, jpeg);
+    return path;
+  });
   const copyIndexGroups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
   const copies = copyIndexGroups?.map((group) => group.map((index) => describeImage(dataset, index, splitOf)));
   const countPairs = (same: 0 | 1): number => dataset.pairs?.same.filter((flag) => flag === same).length ?? 0;
@@ -213,12 +217,4 @@ function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
     if (!(error instanceof NothingToLearnError)) throw error;
     return splitBy({}, 'Too few classes have several images for train to hold any out.');
   }
-}
-
-async function writeSheet(path: string, jpeg: Buffer): Promise<string> {
-  await publishFile(path, (draft) => {
-    makeFolder(dirname(draft));
-    writeFileSync(draft, jpeg);
-  });
-  return path;
 }

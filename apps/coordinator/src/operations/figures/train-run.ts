@@ -1,8 +1,7 @@
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath } from '@circlet/common';
-import { publishFile, spawnNode } from '@circlet/common/internal';
+import { spawnNode, writeOutput } from '@circlet/common/internal';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../../cluster/processes/stop-requests.ts';
@@ -33,7 +32,7 @@ export async function trainRun(
   { out, numWorkers, device, onStep }: TrainRunOptions,
 ): Promise<TrainingEnd> {
   const recipe = join(out, `${run.name}.recipe.yaml`);
-  await publishFile(recipe, (draft) => writeFileSync(draft, formatRecipe(run.recipe)));
+  await writeOutput(recipe, formatRecipe(run.recipe));
   const flags = [
     '--log-format=json',
     `--recipe=${recipe}`,

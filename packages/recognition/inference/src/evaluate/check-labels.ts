@@ -1,5 +1,5 @@
 import { formatCount, type ProgressStream, WorkerUsageError } from '@circlet/common';
-import { assertWritable } from '@circlet/common/internal';
+import { assertWritable, writeOutput } from '@circlet/common/internal';
 import { type ImageDataset, imageLoader, type LabelFlags, labelOptionsOf, openDataset } from '@circlet/data';
 import { type DoubtfulLabel, findWrongLabels, searchGallery } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
@@ -13,7 +13,6 @@ import { findModel, loadModel, readEmbeddingTensors } from '../open-model.ts';
 import { galleryPage } from '../search/gallery-page.ts';
 import type { Neighbour } from '../search/search-queries.ts';
 import { thumbnails } from '../search/thumbnails.ts';
-import { writeOutput } from './output-file.ts';
 import { engineSimilarity } from './similarity.ts';
 
 /** The options of `circlet inspect --model`. */
@@ -52,7 +51,7 @@ const NUM_NEIGHBOURS = 3;
 export async function checkLabels(options: LabelCheckOptions, terminal: ProgressStream): Promise<LabelCheck> {
   const { kind, outsideLinks, page, threads } = options;
   const model = findModel(options.model);
-  assertWritable('--gallery', page, WorkerUsageError);
+  assertWritable('--gallery', page, [options.data], WorkerUsageError);
   await using dataset = await openDataset(options.data, { ...labelOptionsOf(options.labels), kind, outsideLinks });
   const skipped = new Set(options.skipped);
   const items = Int32Array.from(dataset.items.keys()).filter((item) => !skipped.has(item));
@@ -82,7 +81,7 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
     const { id, class: own } = imageAt(dataset, embedded, row);
     return { id, class: own, suggestedClass: dataset.classes[suggestedLabel] as string, ...similarities };
   });
-  await writeOutput(page, await pageOf(dataset, embedded, dimension, doubtful));
+  await writeOutput(page, await pageOf(dataset, embedded, dimension, doubtful), WorkerUsageError);
   return { checked: embedded.items_N.length, images, page };
 }
 

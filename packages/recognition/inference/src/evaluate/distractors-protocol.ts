@@ -1,5 +1,5 @@
 import { WorkerUsageError } from '@circlet/common';
-import { assertWritable } from '@circlet/common/internal';
+import { assertWritable, writeOutput } from '@circlet/common/internal';
 import type { ImageDataset } from '@circlet/data';
 import { maybeContentDigest } from '@circlet/data/internal';
 import {
@@ -15,7 +15,6 @@ import {
 import { labelled } from '../embed/embed-items.ts';
 import { type CountsOrigin, readCounts, encodeCounts } from './distractor-counts-file.ts';
 import { itemsOfPart } from './measured-items.ts';
-import { writeOutput } from './output-file.ts';
 import type { CountedPartOptions, DistractorShare } from './protocol-flags.ts';
 import type { CountedPart, Printable, Protocol, ProtocolInput, Scoring } from './scoring.ts';
 import { engineSimilarity } from './similarity.ts';
@@ -74,11 +73,11 @@ function countAndSavePart(
   distractors: Int32Array,
   range: DistractorRange,
 ): Score<CountedPart> {
-  assertWritable('--counts', share.counts, WorkerUsageError);
+  assertWritable('--counts', share.counts, /* inputs */ [], WorkerUsageError);
   return async (input) => {
     const digest = await imagesDigest(input.dataset, distractors, [range]);
     const counts = await countRange(input, distractors, range);
-    await writeOutput(share.counts, encodeCounts({ model: input.model, data: digest }, counts));
+    await writeOutput(share.counts, encodeCounts({ model: input.model, data: digest }, counts), WorkerUsageError);
     const numProbes = input.items_N.length;
     return {
       protocol: 'megaface-part',

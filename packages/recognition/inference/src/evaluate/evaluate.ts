@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { WorkerUsageError } from '@circlet/common';
-import { assertWritable } from '@circlet/common/internal';
+import { assertWritable, writeOutput } from '@circlet/common/internal';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { type ImageDataset, type ImageLoader, imageLoader, unusedLevelWarnings } from '@circlet/data';
 import type { CopyCounts } from '@circlet/data/copies';
@@ -27,7 +27,6 @@ import { saveThreshold } from './calibrate.ts';
 import { openEvaluationData } from './evaluation-data.ts';
 import { inPhase, type Plan, planEvaluation, type PlanOptions, withoutCopies } from './evaluation-plan.ts';
 import { matchRules } from './match-rules.ts';
-import { writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
@@ -109,7 +108,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   await using fullDataset = await openEvaluationData(source, recipe, options);
   const planWithCopies = await planEvaluation(fullDataset, source, model, protocol, options);
   // An unwritable file is reported before hours of embedding.
-  if (options.curve !== undefined) assertWritable('--curve', options.curve, WorkerUsageError);
+  if (options.curve !== undefined) assertWritable('--curve', options.curve, [source, options.pairs], WorkerUsageError);
   const plan = await withoutCopies(planWithCopies, model, options);
 
   const tensors = await readEmbeddingTensors(model);
@@ -252,5 +251,5 @@ function highErrorWarning(result: Printable<AnyScores>): string | null {
  */
 export function writeCurve(path: string, curve: RocCurve | undefined): Promise<void> {
   const rows = curve === undefined ? [] : curvePoints(curve).map((point) => Object.values(point).join(','));
-  return writeOutput(path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
+  return writeOutput(path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'), WorkerUsageError);
 }

@@ -1,6 +1,7 @@
+import { WorkerUsageError } from '@circlet/common';
+import { writeOutput } from '@circlet/common/internal';
 import { amSoftmaxLoss, classCircleLoss, type ClassLevelLoss, tripletLoss } from '@circlet/loss';
 import { type Engine, locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
-import { writeOutput } from '../evaluate/output-file.ts';
 import { classGradients, pairGradients, type State, type ToyGradients } from './toy-gradients.ts';
 
 /** The data of the Circle loss paper's gradient figure (Sun et al., CVPR 2020, Fig. 2). */
@@ -63,7 +64,7 @@ export async function gradientMaps({ out, threads, print }: GradientMapOptions):
   const runtime = startTensorflow({ directory, threads });
   await using engine = tensorflowEngine(runtime);
   const maps = await computeGradientMaps(engine, GRID_SIZE);
-  await writeOutput(out, `${JSON.stringify(maps)}\n`);
+  await writeOutput(out, `${JSON.stringify(maps)}\n`, WorkerUsageError);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   print(`gradients of ${maps.losses.length} losses at ${GRID_SIZE ** 2} states each, ${seconds} s`);
 }

@@ -129,7 +129,8 @@ async function embedAndSearchImages(request: Search): Promise<SearchResults> {
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<LoadedNetwork> {
   // The page's file is checked before anything is embedded.
-  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery, WorkerUsageError);
+  if (flags.gallery !== undefined)
+    assertWritable('--gallery', flags.gallery, [flags.index, flags.query], WorkerUsageError);
   return loadModel(model, tensors, runtime);
 }
 

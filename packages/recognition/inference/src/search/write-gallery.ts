@@ -1,10 +1,10 @@
 import { formatCount, WorkerUsageError } from '@circlet/common';
+import { writeOutput } from '@circlet/common/internal';
 import { type ImageDataset, imageDigests } from '@circlet/data';
 import { skipOf } from '@circlet/data/internal';
 import { embeddingFiles, fieldsOf } from '../embed/about.ts';
 import { jsonLines } from '../embed/json-lines.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
-import { writeOutput } from '../evaluate/output-file.ts';
 import { MAX_GALLERY_PICTURES } from '../limits.ts';
 import type { EmbeddingRows } from './embedding-index.ts';
 import { galleryPage } from './gallery-page.ts';
@@ -31,7 +31,7 @@ export async function writeGallery(
   if (maybeLayoutOf(path) !== null) await assertUnchanged(path, images, new Set(indexItems));
   const queryPictures = await thumbnails(queries, queryItems);
   const indexPictures = await thumbnails(images, indexItems);
-  await writeOutput(file, galleryPage({ results: shown, facts, queryPictures, indexPictures }));
+  await writeOutput(file, galleryPage({ results: shown, facts, queryPictures, indexPictures }), WorkerUsageError);
 }
 
 /** @throws WorkerUsageError if one of these images is no longer the picture that its row was computed from */

@@ -1,5 +1,8 @@
+import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
+import { WorkerUsageError } from '@circlet/common';
+import { type ModelSummary as ReportedSummary, type PairScores, replaceOutput } from '@circlet/common/internal';
+import { writeRemedy } from '@circlet/common/internal/files';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
 import { PATIENCE, readsOf, skipOf } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
@@ -9,7 +12,6 @@ import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loade
 import { type Embedded, embedItems } from '../embed/embed-items.ts';
 import { progressLine } from '../embed/progress-line.ts';
 import { matchRules } from '../evaluate/match-rules.ts';
-import { replaceJson } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { asModelInput } from '../faces.ts';
@@ -125,7 +127,9 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     unreadFiles: unread.filter(({ kind }) => kind === 'file').map(({ path }) => path),
     seconds: (performance.now() - begun) / 1000,
   };
-  await replaceJson(out, summary);
+  await replaceOutput(out, (partial) => writeFile(partial, `${JSON.stringify(summary)}\n`)).catch((cause: Error) => {
+    throw new WorkerUsageError(`cannot write ${out}: ${cause.message}; ${writeRemedy(cause)}`, { cause });
+  });
   print(
     `evaluated ${summary.images} images of ${summary.classes} classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
   );
