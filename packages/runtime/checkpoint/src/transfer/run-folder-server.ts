@@ -16,10 +16,10 @@ import {
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
 import { CheckpointDamagedError } from '../errors.ts';
-import { fileDigest } from '../file-digest.ts';
 import { verifyCheckpoint } from '../verify-checkpoint.ts';
 import { publishDraft } from '../write-checkpoint.ts';
 import { chooseCheckpoint, locateCheckpoint } from './choose-checkpoint.ts';
+import { sha256Of } from './file-transfer.ts';
 import {
   CHECKPOINT_FILES,
   CHUNK_BYTES,
@@ -111,7 +111,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     const sizes: number[] = [];
     for (const name of CHECKPOINT_FILES) sizes.push(await sizeOf(join(path, name)));
     offered = { step, path };
-    return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), /* fromDisk */ false)).sha256 };
+    return { path, step, sizes, sha256: await sha256Of(join(path, 'state.json')) };
   }
 
   async function resume(trustsLatest: boolean): Promise<FileAnswer> {
@@ -121,8 +121,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
 
   const locate = (step: number): Promise<string> => locateCheckpoint(checkpoints, resumePath, step);
 
-  const digestOf = async (name: string): Promise<string> =>
-    (await fileDigest(join(runDirectory, name), /* fromDisk */ false)).sha256;
+  const digestOf = (name: string): Promise<string> => sha256Of(join(runDirectory, name));
 
   /** Copies a file within the run folder, unless the target has the same content. */
   async function copy(from: string, to: string, sha256: string): Promise<void> {
@@ -288,6 +287,6 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 async function assertDigest(path: string, expected: string): Promise<void> {
-  const { sha256 } = await fileDigest(path, /* fromDisk */ false);
+  const sha256 = await sha256Of(path);
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
 }
