@@ -165,6 +165,12 @@ describe('an output', () => {
     expect([lstatSync(at('link.jpg')).isSymbolicLink(), movedAside('private.jpg')]).toEqual([true, []]);
   });
 
+  it.skipIf(process.platform === 'win32')('creates the target of a link', async () => {
+    symlinkSync('target.jpg', at('dangling.jpg'));
+    await circlet('inspect @photos --skip-copies --sheet=@dangling.jpg');
+    expect(existsSync(at('target.jpg'))).toBe(true);
+  });
+
   it('deletes only the plots that its list names, even in a copy of the folder', async () => {
     using plain = await trainedRun();
     rmSync(join(plain.folder, 'history.json'));

@@ -58,8 +58,9 @@ export function writeOutput(path: string, content: string | Uint8Array, Failure?
 async function withDraft(output: string, near: string, Failure: Failure, work: Write): Promise<void> {
   let draft = near;
   try {
-    // A pipe or a terminal is written directly. So is an empty file, which may be a mount or have a chosen mode.
-    if (!STREAM.test(near) && (!existsSync(near) || holdsData(near))) draft = partialOf(await draftPathOf(near));
+    // A pipe or a terminal is written directly. So is an empty file or link, which may be a mount or have a chosen mode.
+    const isNew = lstatSync(near, { throwIfNoEntry: false }) === undefined;
+    if (!STREAM.test(near) && (isNew || holdsData(near))) draft = partialOf(await draftPathOf(near));
     await work(draft);
   } catch (cause) {
     const message = messageOf(cause).replaceAll(draft, output);
