@@ -1,5 +1,9 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { naming, usageError } from '@circlet/testing/matchers';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { accessOptions, accessWarning } from '../src/operations/access-flags.ts';
 
 const flags = { metricsHost: '127.0.0.1', tokenMinutes: 60 };
@@ -31,4 +35,16 @@ describe('the security mode', () => {
   it.each([[{ security: 'tls' }, usageError('--security', 'tls', 'encrypted')]])('refuses %o', (wrong, says) => {
     expect(() => accessOptions({ ...flags, ...wrong }, null)).toThrow(says);
   });
+});
+
+it.skipIf(process.platform === 'win32')('does not read a pipe that is to receive the token', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-token-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const tokenFile = join(folder, 'pipe');
+  execFileSync('mkfifo', [tokenFile]);
+  // The second line ends the test's own read if the first has been taken.
+  const writer = spawn('sh', ['-c', 'echo first >"$0"; sleep 9; echo second >"$0"', tokenFile]);
+  onTestFinished(() => void writer.kill());
+  accessOptions({ ...flags, tokenFile }, null);
+  expect(readFileSync(tokenFile, 'utf8')).toBe('first\n');
 });

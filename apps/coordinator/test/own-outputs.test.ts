@@ -163,6 +163,8 @@ describe('an output', () => {
     expect([first.size > 0, first.mode & 0o777]).toEqual([true, 0o600]);
     await circlet('inspect @photos --skip-copies --unseen-every=0 --sheet=@link.jpg');
     expect([lstatSync(at('link.jpg')).isSymbolicLink(), movedAside('private.jpg')]).toEqual([true, []]);
+    // A file that is mounted into a container cannot be replaced by a rename.
+    expect(statSync(at('private.jpg'))).toMatchObject({ ino: first.ino, mode: first.mode });
   });
 
   it.skipIf(process.platform === 'win32')('creates the target of a link', async () => {

@@ -50,9 +50,11 @@ export async function publishFile(path: string, write: Write, Failure: Failure =
 }
 
 /** Publishes a file at `path`, or where a link there leads. @throws UsageError, or `Failure` */
-export function writeOutput(path: string, content: string | Uint8Array, Failure?: Failure): Promise<void> {
+export async function writeOutput(path: string, content: string | Uint8Array, Failure?: Failure): Promise<void> {
   const target = existsSync(path) && statSync(path).isFile() && !STREAM.test(path) ? realpathSync(path) : path;
-  return publishFile(target, (draft) => writeFile(draft, content), Failure);
+  // Its own file is emptied, and so filled in place. If that fails, a draft replaces it.
+  if ((await ownFiles(dirname(target), listOfFile(target))).length > 0) await writeFile(target, '').catch(() => null);
+  await publishFile(target, (draft) => writeFile(draft, content), Failure);
 }
 
 async function withDraft(output: string, near: string, Failure: Failure, work: Write): Promise<void> {

@@ -1,3 +1,4 @@
+import { existsSync, statSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { assertUnused, hostAndPort, readOrEmpty } from '@circlet/common/internal';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
@@ -18,7 +19,8 @@ export interface AccessFlags extends PageFlags {
 export function accessOptions(flags: AccessFlags, bind: string | null): AccessOptions {
   // A killed coordinator leaves its token behind, which is of no use to anybody.
   const { tokenFile = '' } = flags;
-  if (!/^circlet1-\S+\s*$/.test(readOrEmpty(tokenFile))) assertUnused('--token-file', [tokenFile]);
+  const isFile = existsSync(tokenFile) && statSync(tokenFile).isFile();
+  if (!isFile || !/^circlet1-\S+\s*$/.test(readOrEmpty(tokenFile))) assertUnused('--token-file', [tokenFile]);
   return { mode: securityMode(flags, bind), tokenFile: flags.tokenFile, tokenMs: 60_000 * flags.tokenMinutes };
 }
 
