@@ -1,11 +1,11 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseRecipe } from '@circlet/recipe';
+import { applyOverrides, formatRecipe, parseRecipe } from '@circlet/recipe';
 import { readSafetensors } from '@circlet/training';
 import { train, type TrainResult } from 'circlet';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { auditOf } from '../support/audit.ts';
-import { writeImageFolder } from '../support/images.ts';
+import { patternImage, writeImageFolder } from '../support/images.ts';
 import { writeModel } from '../support/model.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet } from '../support/program.ts';
@@ -120,6 +120,24 @@ it('prints nothing but a recipe with --check, which times nothing', async () => 
   const { stdout, stderr } = await program.ended;
   expect(parseRecipe(stdout).data.source).toBe(place.photos);
   expect(stderr).toContain('With --minutes, this machine is timed');
+});
+
+it('keeps the people of two splits apart, as the run that it starts from does', async () => {
+  using place = await placeWithModel();
+  const stored = join(place.start, 'recipe.yaml');
+  const recipe = applyOverrides(parseRecipe(readFileSync(stored, 'utf8')), { 'data.classLevel': 'last' });
+  writeFileSync(stored, formatRecipe(recipe));
+  for (const [split, folder] of ['bounding_box_train', 'query', 'bounding_box_test'].entries()) {
+    mkdirSync(join(place.path, 'people', folder), { recursive: true });
+    for (let image = 0; image < 64; image++) {
+      const person = 1 + (image % 16);
+      const name = `${String(person).padStart(4, '0')}_c${1 + split}s1_${String(image).padStart(6, '0')}_00.pgm`;
+      writeFileSync(join(place.path, 'people', folder, name), patternImage(person, 64 * split + image, 16, 16));
+    }
+  }
+  await using program = circlet(['train', 'people', '--pretrained=start', '--check'], { cwd: place.path });
+  const { stdout, stderr } = await program.ended;
+  expect(stdout, stderr).toContain('classLevel: last');
 });
 
 it('is what the library runs for the recipe "auto", also as the only task of a Slurm job', async () => {

@@ -52,7 +52,7 @@ export async function chooseTraining(
   log: PretrainedOptions['log'],
   caller: Caller | undefined,
   scheduled: ScheduledJob | undefined,
-): Promise<RecipeChoice & { readonly isByFolders: boolean }> {
+): Promise<RecipeChoice & { readonly takesClassLevel: boolean }> {
   const begun = performance.now();
   const request = parseRequest(flags, log);
   const { gpus, numGpus, numDevices } = await findDevices(flags, scheduled?.group);
@@ -98,7 +98,7 @@ export async function chooseTraining(
     budgetSeconds: Math.max(1, budgetSeconds - spentSeconds),
   });
   const reasons = [dataReason(dataset), ...rangeReasons, backboneReason(flags, model, hasFaces), ...choice.reasons];
-  return { ...choice, reasons, isByFolders: dataset.isByFolders === true };
+  return { ...choice, reasons, takesClassLevel: dataset.isByFolders === true || dataset.usesClassLevel === true };
 }
 
 /** Lists this host's GPUs, and counts the devices of the whole job. `group` describes all of a launcher's processes. */

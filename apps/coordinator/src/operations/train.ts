@@ -69,12 +69,18 @@ function planner(
   const chooseAnew = async (): Promise<PlannedFlags> => {
     // If --pretrained names an earlier run, its rules for reading labels are the defaults.
     const flags = withRememberedLabels(options);
-    const { recipe, numWorkers, reasons, isByFolders } = await chooseTraining(source, flags, log, caller, launcherJob);
+    const { recipe, numWorkers, reasons, takesClassLevel } = await chooseTraining(
+      source,
+      flags,
+      log,
+      caller,
+      launcherJob,
+    );
     for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
     const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
     if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
-    // `classLevel` is the depth of the class folders. Data without them drops an inherited one, to avoid a warning.
-    const classLevel = isByFolders ? flags.classLevel : options.classLevel;
+    // Data to which `classLevel` does not apply drops an inherited one, to avoid a warning.
+    const classLevel = takesClassLevel ? flags.classLevel : options.classLevel;
     return { recipeText: JSON.stringify(recipe), workers: numWorkers, classLevel, unknownLabels: flags.unknownLabels };
   };
   return async (earlier) => {
