@@ -25,7 +25,7 @@ async function coordinate(run: string, steps: readonly number[], resumedRun: str
     const progress = { kind: 'progress', body: { step: step - 1, loss: 1, seconds: [] } };
     const validation = {
       kind: 'evaluation',
-      body: { step: -step, what: 'unseen', scores: [{ name: 'map', value: 1 }] },
+      body: { step: -step, what: 'unseen', scores: [{ name: 'map', value: 1 }], conventions: [] },
     };
     log.message((step > 0 ? progress : validation) as unknown as ControlMessage);
   }
