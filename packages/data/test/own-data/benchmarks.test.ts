@@ -102,7 +102,7 @@ describe('person numbers', () => {
     const ways = [{ classLevel: 'last' }, { classLevel: 'name' }, { readerVersion: 5 }] as const;
     const datasets = await Promise.all(ways.map((options) => open(paths, options)));
     expect(datasets.map(numLeaked)).toEqual([0, numShared, numShared]);
-    expect(datasets[0]!.classes).toEqual(datasets[0]!.classes.map(() => expect.stringMatching(/^(train|test)\/\d+$/)));
+    for (const name of datasets[0]!.classes) expect(name).toMatch(/^(train|test)\/\d+$/);
     expect(datasets.slice(0, 2).flatMap((dataset) => unusedLevelWarnings(dataset, 'last'))).toEqual([]);
   });
 
