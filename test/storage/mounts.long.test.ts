@@ -116,14 +116,15 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     expect(earlier.length).toBeGreaterThan(2);
     const limited = ['--fsize=1000', process.execPath, entries.circlet, 'report', 'disk/runs/latest'];
     await using failing = start('prlimit', limited, { cwd: place.path });
-    expect(await failing.ended).toMatchObject({ code: 2, stderr: naming('cannot write the report') });
+    expect(await failing.ended).toMatchObject({ code: 2, stderr: naming('cannot write', 'latest/report') });
     expect(report()).toEqual(earlier);
     const plots = join(place.path, 'store/runs/latest/report');
-    copyFileSync(join(plots, 'cmc.svg'), join(plots, 'outdated.svg'));
+    copyFileSync(join(plots, 'cmc.svg'), join(plots, 'mine.svg'));
+    const withMine = report().map(([name]) => name);
     // A report that is interrupted leaves such a file.
     copyFileSync(join(plots, 'cmc.png'), join(plots, 'cmc.png.circlet-7.partial'));
     await run(place, 'report', 'disk/runs/latest');
-    expect(report().map(([name]) => name)).toEqual(earlier.map(([name]) => name));
+    expect(report().map(([name]) => name)).toEqual(withMine);
   });
 
   it('that cannot replace a file takes new outputs, and refuses a run with the flags that help', async () => {

@@ -115,6 +115,13 @@ describe('an output', () => {
     expect(readdirSync(at('single'))).toEqual(['a.onnx']);
   });
 
+  it('removes the drafts that its own kind has left, and no others', async () => {
+    const left = ['.tfjs.circlet-7.partial/model.json', 'model.json.circlet-7.partial', 'a.onnx.circlet-7.partial'];
+    for (const name of left) put(`left/${name}`, 'draft');
+    await circlet(`${EXPORT}=tfjs --out=@left`);
+    expect(left.filter((name) => existsSync(at(`left/${name}`)))).toEqual(['a.onnx.circlet-7.partial']);
+  });
+
   it('shares a folder with outputs of other kinds', async () => {
     for (const format of ['tfjs', 'savedmodel']) await circlet(`${EXPORT}=${format} --out=@both`);
     expect(readdirSync(at('both'))).toEqual(expect.arrayContaining(['model.json', 'saved_model.pb']));

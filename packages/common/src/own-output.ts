@@ -30,8 +30,12 @@ export async function publishFolder(folder: string, kind: string, write: Write):
   await withDraft(folder, join(folder, `.${kind}`), UsageError, async (draft) => {
     for (const made of [folder, draft]) await mkdir(made, { recursive: true });
     await write(draft);
-    const drafts = (await filesIn(draft)).map((name) => [name, join(draft, name)] as const);
-    await publish(folder, listOf(folder, kind), new Map(drafts));
+    const names = await filesIn(draft);
+    await publish(folder, listOf(folder, kind), new Map(names.map((name) => [name, join(draft, name)])));
+    // An interrupted command leaves its draft, or in a bucket a file that it was copying.
+    for (const left of (await readdir(folder)).filter(isPartial))
+      if ([`.${kind}`, ...names].some((name) => left.startsWith(`${name}.circlet-`)))
+        tryRemove(join(folder, left), /* recursive */ true);
   });
 }
 
