@@ -1,14 +1,18 @@
-import { resolve } from 'node:path';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { installNullGpu, KERNEL_KINDS } from '@circlet/null-gpu';
 import { applyOverrides, type Recipe } from '@circlet/recipe';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { readFlags, runBench } from '../command-line.ts';
+import { writeRecordIo } from '../large-run/made-up-faces.ts';
 import { chosenRecipes, RECIPES_HELP } from '../recipes/families.ts';
 import { timeLaunch } from '../recipes/time-launch.ts';
 import { columns } from '../report.ts';
 import { countBytes, countPeerBytes, type StepBytes } from './bytes.ts';
 
 const USAGE = `Times real launches on one GPU and on all visible GPUs, through the host and through NCCL. bench:recipes compares with PyTorch.
+face-r100 trains on made-up images of MS1MV2's 85,742 classes, so that its head is sharded.
 
   npx nx run bench:gpu --data=Market-1501
 
@@ -51,9 +55,13 @@ async function printBytes({ recipes, python }: Options): Promise<void> {
 async function printScaling({ recipes }: Options, data: string): Promise<void> {
   const { length: numGpus } = (await chooseGpus('gpu', process.env)).gpus;
   if (numGpus < 2) throw new Error('This host has only one GPU. Time it with bench:recipes.');
+  using faces = mkdtempDisposableSync(join(tmpdir(), 'circlet-faces-'));
+  // A timed launch holds out every second class.
+  if (recipes.has('iresnet')) await writeRecordIo(faces.path, 2 * 85_742, /* imagesPerClass */ 2);
   const speedOf = async (recipe: Recipe, workers: number, nccl: boolean): Promise<number | null> => {
+    const source = recipe.model.backbone === 'iresnet' ? faces.path : data;
     const hardware = { device: 'gpu', workers, threads: null } as const;
-    return (await timeLaunch(applyOverrides(recipe, { 'collective.nccl': nccl }), data, hardware)).training;
+    return (await timeLaunch(applyOverrides(recipe, { 'collective.nccl': nccl }), source, hardware)).training;
   };
   console.log(`Images per second: on one GPU, on ${numGpus} through the host, and on ${numGpus} through NCCL`);
   for (const [name, recipe] of recipes) {
