@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { writeSafetensors } from '@circlet/checkpoint';
 import { EXIT } from '@circlet/common';
+import { writeOutput } from '@circlet/common/internal';
 import { onFolderWarning } from '@circlet/common/internal/folders';
 import { parseRecipe } from '@circlet/recipe';
 import { failure } from '@circlet/testing/matchers';
@@ -172,6 +173,19 @@ describe('an output', () => {
     expect([lstatSync(at('link.jpg')).isSymbolicLink(), movedAside('private.jpg')]).toEqual([true, []]);
     // A file that is mounted into a container cannot be replaced by a rename.
     expect(statSync(at('private.jpg'))).toMatchObject({ ino: first.ino, mode: first.mode });
+  });
+
+  it('keeps the earlier output as its own when a write fails halfway', async () => {
+    function* untilTheDiskIsFull() {
+      yield 'half';
+      throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    }
+    mkdirSync(at('full'));
+    await writeOutput(at('full/roc.csv'), 'first');
+    await expect(writeOutput(at('full/roc.csv'), untilTheDiskIsFull() as never)).rejects.toThrow('no space left');
+    expect(readFileSync(at('full/roc.csv'), 'utf8')).toBe('first');
+    await writeOutput(at('full/roc.csv'), 'third');
+    expect(readdirSync(at('full'))).toEqual(['roc.csv']);
   });
 
   it.skipIf(process.platform === 'win32')('creates the target of a link', async () => {

@@ -15,6 +15,7 @@ import { makeFolder, tryRemove, warn } from './writable-folders.ts';
 type Failure = new (message: string, options?: ErrorOptions) => Error;
 type Inputs = readonly (string | null | undefined)[];
 type Write = (draft: string) => unknown;
+type Content = string | Uint8Array;
 
 /** Another process may just be trying the folder, or may have been killed at that. */
 const PROBE_NAME = /^\.probe-[\da-f-]{36}/;
@@ -46,27 +47,44 @@ function listOfFile(path: string): string {
 
 /** Has `write` create a file, which then replaces `path`. @throws UsageError, or `Failure` */
 export async function publishFile(path: string, write: Write, Failure: Failure = UsageError): Promise<void> {
-  await withDraft(path, path, Failure, async (draft) => {
-    await write(draft);
-    if (holdsData(draft) && !STREAM.test(draft))
-      await publish(dirname(path), listOfFile(path), new Map([[basename(path), draft]]));
-  });
+  await withDraft(path, path, Failure, (draft) => writeAndPublish(path, draft, write));
+}
+
+async function writeAndPublish(path: string, draft: string, write: Write): Promise<void> {
+  await write(draft);
+  if (holdsData(draft) && !STREAM.test(draft))
+    await publish(dirname(path), listOfFile(path), new Map([[basename(path), draft]]));
 }
 
 /** Publishes a file at `path`, or where a link there leads. @throws UsageError, or `Failure` */
-export async function writeOutput(path: string, content: string | Uint8Array, Failure?: Failure): Promise<void> {
+export async function writeOutput(path: string, content: Content, Failure: Failure = UsageError): Promise<void> {
   const target = existsSync(path) && statSync(path).isFile() && !STREAM.test(path) ? realpathSync(path) : path;
-  // Its own file is emptied, and so filled in place. If that fails, a draft replaces it.
-  if ((await ownFiles(dirname(target), listOfFile(target))).length > 0) await writeFile(target, '').catch(() => null);
-  await publishFile(target, (draft) => writeFile(draft, content), Failure);
+  const isOwn = (await ownFiles(dirname(target), listOfFile(target))).length > 0;
+  const write: Write = (draft) => (isOwn ? rewrite(draft, content) : writeFile(draft, content));
+  await withDraft(target, target, Failure, (draft) => writeAndPublish(target, draft, write), /* isInPlace */ isOwn);
 }
 
-async function withDraft(output: string, near: string, Failure: Failure, work: Write): Promise<void> {
+/** Keeps the file itself, which may be a mount or have a chosen mode. After a failure it has its earlier content. */
+async function rewrite(path: string, content: Content): Promise<void> {
+  const earlier = await readFile(path);
+  await writeFile(path, content).catch(async (error: unknown) => {
+    await writeFile(path, earlier);
+    throw error;
+  });
+}
+
+async function withDraft(
+  output: string,
+  near: string,
+  Failure: Failure,
+  work: Write,
+  isInPlace = false,
+): Promise<void> {
   let draft = near;
   try {
     // A pipe or a terminal is written directly. So is an empty file or link, which may be a mount or have a chosen mode.
     const isNew = lstatSync(near, { throwIfNoEntry: false }) === undefined;
-    if (!STREAM.test(near) && (isNew || holdsData(near))) draft = partialOf(await draftPathOf(near));
+    if (!isInPlace && !STREAM.test(near) && (isNew || holdsData(near))) draft = partialOf(await draftPathOf(near));
     await work(draft);
   } catch (cause) {
     const message = messageOf(cause).replaceAll(draft, output);
