@@ -7,6 +7,9 @@ import { checkpointName } from './checkpoint-folder.ts';
 import { readModelMetadata } from './model-threshold.ts';
 import { MODEL_FILE } from './transfer/messages.ts';
 
+/** A checkpoint's recipe is always formatted in the same way, so this package needs no YAML parser. */
+const KEEPS_BEST = /^validation:\n(?: .*\n)*? {2}bestCheckpoint: true$/m;
+
 interface StoredReport {
   readonly steps?: number;
   readonly candidates?: unknown;
@@ -31,7 +34,7 @@ export function newerCheckpoint(run: string, latest: string): string | null {
   const { recipe = '', metadata } = ifReadable(() => decodeState(path, readFileSync(path, 'utf8')).state) ?? {};
   const { best = null, firstModel } = (metadata?.['progress'] ?? {}) as StoredChoice;
   if (best === null) return firstModel === undefined ? latest : null;
-  if (!/\bbestCheckpoint: true\b/.test(recipe)) return latest;
+  if (!KEEPS_BEST.test(recipe)) return latest;
   const hasCompeted = report?.candidates !== undefined && best.step <= (report.steps ?? 0);
   if (best.step === modelStep || hasCompeted) return null;
   const ofBest = join(latest, '..', checkpointName(best.step));

@@ -24,7 +24,7 @@ it.each([
   await using run = await temporaryFolder();
   const state = {
     epoch: 1,
-    recipe: `bestCheckpoint: ${keepsBest}`,
+    recipe: `description: 'Without bestCheckpoint: true'\nvalidation:\n  bestCheckpoint: ${keepsBest}`,
     sampler: null,
     random: null,
     metadata: { progress },
