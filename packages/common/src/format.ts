@@ -29,6 +29,11 @@ export function formatScore(value: number, margin?: number): string {
   return `${value.toFixed(decimals)} ± ${Math.max(margin, 1e-4).toFixed(decimals)}`;
 }
 
+/** Returns what follows a score that leaves out queries, and nothing for any other score. */
+export function leftOutSuffix(numQueries = 0): string {
+  return numQueries === 0 ? '' : `, queries left out: ${formatCount(numQueries)}`;
+}
+
 /** Formats a speed such as images per second. Below 10 it keeps two significant digits, so it never reads 0. */
 export function formatSpeed(perSecond: number): string {
   return perSecond < 10 ? String(Number(perSecond.toPrecision(2))) : perSecond.toFixed(0);

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, formatRecipe } from '@circlet/recipe';
 import { expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { trainedRun } from '../../../apps/coordinator/test/support/trained-run.t
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, untilAllGone } from '../support/program.ts';
 
-it('circlet figures trains the missing run and draws all runs', async () => {
+it('circlet figures trains the missing run, draws all runs, and resumes an unfinished one', async () => {
   using place = temporaryPlace();
   const file = place.recipe({ steps: 3 });
   const recipe = effectiveRecipe(readRecipe(file), { threads: '1', set: ['batch.shardSize=8'] });
@@ -44,4 +44,12 @@ it('circlet figures trains the missing run and draws all runs', async () => {
   };
   expect(numbers.missing).toEqual([]);
   expect(numbers.balance[0]?.runs.map(({ step }) => step.length)).toEqual([3, 40, 40]);
+
+  // A job that is killed after its last checkpoint has no report.
+  rmSync(join(out, missing?.name ?? '', 'report.json'));
+  await using again = circlet(['figures', ...flags], { cwd: place.path });
+  expect(await again.ended).toMatchObject({ code: 0, stderr: '' });
+  const resumed = readFileSync(join(out, 'report/figures.json'), 'utf8');
+  expect(resumed).toContain('Resumed from');
+  expect(JSON.parse(resumed)).toMatchObject({ missing: [], balance: numbers.balance });
 });

@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { duration, EXIT, progressDisplay, type ProgressStream, UsageError } from '@circlet/common';
+import { leftOutSuffix } from '@circlet/common/format';
 import { makeOutputFolder } from '@circlet/common/internal';
 import { applyOverrides, microBatchCount } from '@circlet/recipe';
 import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
@@ -19,7 +20,6 @@ import { type FigurePlan, type Level, planFigures, type PlannedRun } from '../..
 import { type RunStatus, recipeOfAnyRun, runStatusOf } from '../../operations/figures/run-status.ts';
 import { trainRun } from '../../operations/figures/train-run.ts';
 import { readRun } from '../../cluster/report/read-run.ts';
-import { removeRun } from '../../cluster/run-folder/own-files.ts';
 import { pageStyle, writePage } from '../../cluster/report/write-report.ts';
 import { recipeWithPretrained } from '../../operations/pretrained/fill-recipe.ts';
 
@@ -165,7 +165,6 @@ async function trainAll(
       progress.kept(run, readRun(folder));
       continue;
     }
-    await removeRun(folder);
     const onStep = (done: number, total: number): void => progress.step(run, done, total);
     const end = await trainRun(run, { out, numWorkers, device, onStep });
     if (end.kind === 'stopped') return { isStopped: true, hasFailed };
@@ -240,6 +239,5 @@ export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun
 
 function scoreOf({ scores, leftOutQueries }: RunFacts): string {
   const recallAt1 = scores?.['recallAt1'];
-  const leftOut = leftOutQueries ? `, queries left out: ${leftOutQueries}` : '';
-  return recallAt1 === undefined ? 'not evaluated' : `Recall@1 ${recallAt1.toFixed(3)}${leftOut}`;
+  return recallAt1 === undefined ? 'not evaluated' : `Recall@1 ${recallAt1.toFixed(3)}${leftOutSuffix(leftOutQueries)}`;
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath } from '@circlet/common';
@@ -6,6 +7,8 @@ import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../../cluster/processes/stop-requests.ts';
 import { tryParseJson } from '../../cluster/run-folder/json-file.ts';
+import { removeRun } from '../../cluster/run-folder/own-files.ts';
+import { LATEST } from '../../cluster/storage/bucket-layout.ts';
 import type { PlannedRun } from './plan.ts';
 
 export interface TrainRunOptions {
@@ -22,8 +25,8 @@ export type TrainingEnd =
   { readonly kind: 'trained' } | { readonly kind: 'stopped' } | { readonly kind: 'failed'; readonly reason: string };
 
 /**
- * Trains one run with `circlet launch` in a child process. The first signal stops it after the current step, and a
- * second one at once.
+ * Trains one run with `circlet launch` in a child process, from its last checkpoint if it has one. The first signal
+ * stops it after the current step, and a second one at once.
  *
  * @throws UsageError when its recipe cannot be written
  */
@@ -33,10 +36,14 @@ export async function trainRun(
 ): Promise<TrainingEnd> {
   const recipe = join(out, `${run.name}.recipe.yaml`);
   await writeOutput(recipe, formatRecipe(run.recipe));
+  const folder = join(out, run.name);
+  const isResumed = existsSync(join(folder, LATEST));
+  if (!isResumed) await removeRun(folder);
   const flags = [
     '--log-format=json',
     `--recipe=${recipe}`,
-    `--run-dir=${join(out, run.name)}`,
+    `--run-dir=${folder}`,
+    ...(isResumed ? [`--resume=${folder}`] : []),
     `--workers=${numWorkers}`,
     `--device=${device}`,
     '--skip-embeddings',
