@@ -1,6 +1,6 @@
 import { isAbsolute, relative } from 'node:path';
 import { commandLine, counted, duration, quotedPath, type Style } from '@circlet/common';
-import { formatScore, formatSpeed } from '@circlet/common/format';
+import { formatScore, formatSpeed, leftOutSuffix } from '@circlet/common/format';
 import { describeStepTime } from '../../cluster/run-folder/step-time.ts';
 import type { RunSummary } from '../../cluster/status/run-summary.ts';
 
@@ -85,11 +85,10 @@ function stepText({ step, totalSteps }: RunSummary): string | null {
   return step === null ? null : `${step}${totalSteps === null ? '' : ` of ${totalSteps}`}`;
 }
 
-function scoreText({ on, step, values, leftOutQueries = 0 }: RunSummary['scores'][number]): string {
+function scoreText({ on, step, values, leftOutQueries }: RunSummary['scores'][number]): string {
   const shown = Object.entries(values).flatMap(([name, value]) => {
     const heading = on === 'verification' ? name : SCORE_HEADINGS[name];
     return heading === undefined || value === null ? [] : `${heading} ${formatScore(value)}`;
   });
-  const leftOut = leftOutQueries === 0 ? '' : `, queries left out: ${leftOutQueries}`;
-  return `${shown.join(', ')} (${on}, step ${step}${leftOut})`;
+  return `${shown.join(', ')} (${on}, step ${step}${leftOutSuffix(leftOutQueries)})`;
 }

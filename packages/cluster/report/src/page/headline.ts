@@ -1,4 +1,4 @@
-import { counted } from '@circlet/common/format';
+import { counted, leftOutSuffix } from '@circlet/common/format';
 import { unfitWarning } from '@circlet/common/threshold';
 import { speedOf } from '../cost.ts';
 import { markup, type Markup } from '../markup.ts';
@@ -34,12 +34,11 @@ export function figures(run: RunFacts): Markup {
     ...(pretrained === null ? [] : [`pretrained ${score(pretrained['recallAt1'])}`]),
     ...(rawPixels === null ? [] : [`raw pixels ${score(rawPixels['recallAt1'])}`]),
   ];
-  const leftOut = run.leftOutQueries ? `, queries left out: ${run.leftOutQueries}` : '';
   const entries: readonly (readonly [string, string, string])[] = [
     [
       'Recall@1',
       score(scores?.['recallAt1'], run.margins?.scores?.['recallAt1']),
-      (baselines.join(', ') || 'on held-out images') + leftOut,
+      (baselines.join(', ') || 'on held-out images') + leftOutSuffix(run.leftOutQueries),
     ],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
     ['Loss', formatNumber(lastLoss), 'in the last steps'],

@@ -1,3 +1,4 @@
+import { leftOutSuffix } from '@circlet/common/format';
 import { parameterCount } from '@circlet/common/internal/rounded';
 import type { LiveState, RunStatus, WorkerState } from '../../feed/messages.ts';
 import { byId, element, setAttribute, setText } from '../element.ts';
@@ -69,8 +70,7 @@ export function headline(isLost: () => boolean): (page: PageState) => void {
     showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
     const baseline = live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`;
-    const leftOut = live.leftOutQueries === 0 ? '' : `, queries left out: ${integer(live.leftOutQueries)}`;
-    showFigure('Recall@1', score(recall), baseline + leftOut);
+    showFigure('Recall@1', score(recall), baseline + leftOutSuffix(live.leftOutQueries));
     showFigure(
       'Images per second',
       figure(status.imagesPerSecond ?? last('imagesPerSecond')),
