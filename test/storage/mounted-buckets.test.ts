@@ -146,6 +146,23 @@ it('a run uploads its own files, and a person’s stay when its working folder i
   expect(filesIn(join(folder, '..')).toSorted()).toEqual(['notes.txt', 'secrets.yaml']);
 });
 
+it('a report that was edited in the bucket moves aside there, and an unedited one is replaced', async () => {
+  const mirror = runMirror(root, bucket);
+  const report = async (text: string) => {
+    await publishFolder(join(root, 'report'), 'report', (draft) => {
+      for (const name of ['index.html', 'loss.png']) fs.writeFileSync(join(draft, name), `${text} ${name}`);
+    });
+    await mirror.saveAll();
+  };
+  await report('first');
+  const edited = Buffer.of(0x89, 0xff, 0);
+  fs.writeFileSync(join(bucket, 'report/loss.png'), edited);
+  await report('second');
+  await report('third');
+  expect(fs.readFileSync(join(bucket, 'report/loss.png'), 'utf8')).toBe('third loss.png');
+  expect(fs.globSync(join(bucket, 'earlier-*/report/*')).map((path) => fs.readFileSync(path))).toEqual([edited]);
+});
+
 it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {
   const open = () => withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true);
   fs.writeFileSync(join(bucket, 'recipe.yaml'), '');

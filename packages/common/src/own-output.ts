@@ -139,13 +139,17 @@ export async function moveOthersAside(folder: string, isOwn: (name: string) => b
   await moveAside(dirname(folder), fromParent);
 }
 
-/** Moves files into a new subfolder `earlier-TIME`, and says so. */
-export async function moveAside(folder: string, names: readonly string[]): Promise<void> {
+/** Moves files into a new subfolder `earlier-TIME`, and says so. `move` gets paths within the folder, which may be a URL. */
+export async function moveAside(
+  folder: string,
+  names: readonly string[],
+  move = (from: string, to: string): Promise<void> => putInPlace(join(folder, from), join(folder, to)),
+): Promise<void> {
   if (names.length === 0) return;
-  const aside = join(folder, `earlier-${new Date().toISOString().replaceAll(/[-:]/g, '')}`);
-  for (const name of names) await putInPlace(join(folder, name), join(aside, name));
-  const what = `${join(folder, names[0] ?? '')}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
-  warn(`Circlet has moved ${what} to ${aside}, because it deletes only what it knows to be its own work.`);
+  const aside = `earlier-${new Date().toISOString().replaceAll(/[-:]/g, '')}`;
+  for (const name of names) await move(name, `${aside}/${name}`);
+  const what = `${folder}/${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
+  warn(`Circlet has moved ${what} to ${folder}/${aside}, because it deletes only what it knows to be its own work.`);
 }
 
 /** Checks the paths of an output that replaces nothing. @throws UsageError, or `Failure` */

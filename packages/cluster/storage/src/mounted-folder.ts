@@ -45,7 +45,11 @@ function mountedFolder(root: string): S3Folder {
         await mkdir(dirname(path), { recursive: true });
         await copyToBucket(from, path);
       }),
-    write: (name, text) => attempt('write', name, (path) => writeToBucket(path, () => text)),
+    write: (name, content) =>
+      attempt('write', name, async (path) => {
+        if (name.includes('/')) await mkdir(dirname(path), { recursive: true });
+        await writeToBucket(path, () => content);
+      }),
     remove: (name) =>
       attempt('delete', name, async (path) => {
         await rm(path, { force: true });

@@ -37,7 +37,7 @@ export interface S3Folder {
   /** Streams a file into an object, in parts if it is large. Bytes that are appended meanwhile are left out. */
   upload(path: string, name: string): Promise<void>;
   /** Writes a small object from memory. */
-  write(name: string, text: string): Promise<void>;
+  write(name: string, content: string | Uint8Array): Promise<void>;
   remove(name: string): Promise<void>;
 }
 

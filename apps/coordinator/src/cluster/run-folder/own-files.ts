@@ -1,6 +1,6 @@
 // A run's files grow or are rewritten while it trains, so they are known by their exact paths. The folder was empty when
 // the run took it. A checkpoint's files have their hashes in its state.json, and the HTML report has a list of its own.
-import { basename, join, posix } from 'node:path';
+import { join, posix } from 'node:path';
 import { listOf, moveOthersAside, ownFiles } from '@circlet/common/internal';
 import { rm } from '@circlet/common/internal/files';
 
@@ -32,10 +32,12 @@ export function runFileKind(name: string): RunFileKind | undefined {
   return RUN_FILES.find(([, paths]) => paths.test(name))?.[0];
 }
 
+export const REPORT_LIST: string = `report/${listOf('', 'report')}`;
+
 /** Returns the paths of the HTML report's unchanged files within the run's folder, with that of their list. */
 export async function reportFiles(run: string): Promise<string[]> {
-  const list = listOf(join(run, 'report'), 'report');
-  return [...(await ownFiles(join(run, 'report'), list)), basename(list)].map((name) => `report/${name}`);
+  const names = await ownFiles(join(run, 'report'), join(run, REPORT_LIST));
+  return [...names.map((name) => `report/${name}`), REPORT_LIST];
 }
 
 /** Removes a run's folder, or only its subfolder `part`. Whatever else that holds moves aside. */

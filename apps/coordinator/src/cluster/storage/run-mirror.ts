@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -6,9 +7,10 @@ import {
   type CheckpointReference,
   listCheckpoints,
 } from '@circlet/checkpoint';
+import { moveAside } from '@circlet/common/internal';
 import { withSlashes } from '@circlet/common/system';
 import { isS3Url, type PrefixLock, runBucket } from '@circlet/storage';
-import { reportFiles } from '../run-folder/own-files.ts';
+import { REPORT_LIST, reportFiles } from '../run-folder/own-files.ts';
 import {
   type BucketCheckpoint,
   checkpointsIn,
@@ -49,6 +51,17 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     return stats?.isFile() === true ? `${stats.ino} ${stats.size} ${stats.mtimeMs}` : null;
   }
 
+  /** Makes way for the files of a new report. Those in the bucket that neither report's list names are a person's. */
+  async function keepOthers(ofReport: readonly string[]): Promise<void> {
+    const inTheWay = (await bucket.list('report/')).map(({ name }) => name).filter((name) => ofReport.includes(name));
+    let lists = await readFile(join(runDirectory, REPORT_LIST), 'utf8').catch(() => '');
+    if (inTheWay.includes(REPORT_LIST)) lists += String(await bucket.read(REPORT_LIST));
+    const others: string[] = [];
+    for (const name of inTheWay)
+      if (name !== REPORT_LIST && !lists.includes(hash('sha256', await bucket.read(name)))) others.push(name);
+    await moveAside(bucket.url, others, async (from, to) => await bucket.write(to, await bucket.read(from)));
+  }
+
   /** Uploads the changed records, such as the recipe, logs and report. `saveFile` uploads the model instead. */
   async function saveRecords(): Promise<void> {
     const found = await readdir(runDirectory);
@@ -56,7 +69,9 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
       const inside = await readdir(join(runDirectory, folder), { recursive: true }).catch(() => []);
       found.push(...inside.map((name) => `${folder}/${withSlashes(name)}`));
     }
-    const names = [...found.filter((name) => isMirrored(name) && name !== MODEL), ...(await reportFiles(runDirectory))];
+    const ofReport = await reportFiles(runDirectory);
+    if (ofReport.length > 1 && uploaded.get(REPORT_LIST) !== (await versionOf(REPORT_LIST))) await keepOthers(ofReport);
+    const names = [...found.filter((name) => isMirrored(name) && name !== MODEL), ...ofReport];
     // report.json says that the run has ended, so it follows the files that it describes.
     for (const name of names.sort((a, b) => Number(a === 'report.json') - Number(b === 'report.json'))) {
       const version = await versionOf(name);
