@@ -75,8 +75,8 @@ function expectShares(ranks: readonly LogEvent[][], numShares: number, [scatter,
   const callsEach = scatter === 'reduce' ? numShares : 1;
   const shares = Object.values(BUCKETS).map((bytes) => bytes / numShares);
   const callsTo = (name: string) => shares.flatMap((bytes) => new Array<string>(callsEach).fill(`${name} ${bytes}`));
-  // The test on known values comes before the first step.
-  const begin = 1 + 2 * callsEach;
+  // The test on known values and its rehearsal come before the first step.
+  const begin = 1 + 4 * callsEach;
   const steps = ranks.map((events) => callsOf(events).slice(begin, begin + 6 * callsEach));
   for (const [rank, step] of steps.entries()) {
     expect(step).toEqual(steps[0]);

@@ -193,3 +193,23 @@ it('follows a rank that waits in two overlapping buckets to the one that has sto
   const hang = findHang(['gradients 41 | bucket0#4 from 1 41', overlapping, 'gradients 1 @40'].map(view), deadline);
   expect(hang?.cause).toMatchObject({ kind: 'silent', rank: 2 });
 });
+
+describe('ranks that may wait inside NCCL', () => {
+  const [inNccl, loading] = ['gradients 41 | NCCL everybody 41', 'waiting for data 40'];
+  const waitsFor = (rank: number): string => `gradients 41 | bucket0 from ${rank} 41`;
+
+  it.each([
+    [1, [inNccl, loading, inNccl, inNccl]],
+    [1, [inNccl, loading, waitsFor(0), waitsFor(1)]],
+    [3, [waitsFor(2), waitsFor(3), inNccl, loading]],
+  ])('wait for rank %i, which does something else', (rank, ranks) => {
+    const hang = findHang(ranks.map(view), deadline);
+    expect(hang?.cause).toMatchObject({ kind: 'busy', rank });
+    expect(hang?.chain).not.toEqual([]);
+  });
+
+  it.each([[[inNccl, inNccl]], [[waitsFor(2), waitsFor(3), waitsFor(0), waitsFor(1), inNccl]]])(
+    'are not blamed if no rank does anything else',
+    (ranks) => expect(findHang(ranks.map(view), deadline)?.cause.kind).toMatch(/lost|circle/),
+  );
+});

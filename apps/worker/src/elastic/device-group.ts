@@ -6,6 +6,7 @@ import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type DeviceGroup, type Engine, locateTensorflow, Nccl, NCCL_ID_BYTES } from '@circlet/tensorflow';
 import { broadcastJson } from '@circlet/training';
 import { checkDeviceGroup } from '@circlet/training/internal';
+import type { FlightRecord } from '../telemetry/flight-record.ts';
 
 /** Connecting eight GPUs and testing them takes some seconds. */
 const TIMEOUT_MS = 60_000;
@@ -15,6 +16,7 @@ let nccl: Nccl | undefined;
 export interface DeviceGroupOptions {
   readonly engine: Engine;
   readonly group: Group;
+  readonly flight: FlightRecord;
   /** Whether this rank trains on a GPU with XLA. */
   readonly isAble: boolean;
   /** The generation's end aborts this signal, and with it the device group. */
@@ -34,6 +36,7 @@ export async function formDeviceGroup(options: DeviceGroupOptions): Promise<Devi
   if (hosts.length === group.size) return null;
   try {
     const devices = await joinAndCheck(options);
+    options.flight.useNccl();
     const across = hosts.length > 1 ? `, within each of their ${hosts.length} nodes` : '';
     if (group.rank === 0) log('note', `The ${group.size} GPUs exchange directly, through NCCL${across}.`);
     return devices;
@@ -69,6 +72,9 @@ async function joinAndCheck(options: DeviceGroupOptions): Promise<DeviceGroup> {
   await using joined = new AsyncDisposableStack();
   const joining = library.join(id, place, layout, ended).then((devices) => joined.use(devices));
   const devices = await onAllRanks(options, 'could not join its group', joining);
+  // A rank whose program fails skips the ops between the nodes, in which others would wait. So it first runs without them.
+  if (hosts.length > 1)
+    await onAllRanks(options, 'failed its test', checkDeviceGroup(engine, group, layout, /* isRehearsal */ true));
   const checking = checkDeviceGroup(engine, group, layout).then((wrong) => {
     clearTimeout(timer);
     ended.throwIfAborted();

@@ -12,6 +12,8 @@ type Waiting = ControlBodies['whereabouts']['waiting'][number];
 export interface FlightRecord {
   /** Starts a generation, whose first phase is `building` the graphs. */
   begin(generation: number, worldSize?: number): void;
+  /** A wait inside NCCL cannot be seen. So for the rest of the generation, computing gradients counts as a wait for all ranks. */
+  useNccl(): void;
   /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
   /** Records progress without a collective op, such as a batch of an evaluation, so that the phase looks alive. */
@@ -49,11 +51,14 @@ const CAPACITY = 256;
 /** The coordinator collects all workers' records in one file, so they share this number of entries. */
 const MAX_ENTRIES_OF_ALL = 64 * CAPACITY;
 
+const IN_NCCL = { name: 'NCCL', lane: 'nccl', sequence: 0, phase: '', chunk: 0, kind: 'everybody', peer: -1 };
+
 export function flightRecord(nowMs: () => number): FlightRecord {
   const ring: RingEntry[] = [];
   let next = 0;
   let [generation, step] = [0, 0];
   let maxEntries = CAPACITY;
+  let usesNccl = false;
   const newPhase = (phase: string, atMs: number): PhaseActivity => ({
     phase,
     beginMs: atMs,
@@ -77,8 +82,10 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     begin(nextGeneration, worldSize = 1) {
       maxEntries = Math.ceil(MAX_ENTRIES_OF_ALL / worldSize);
       generation = nextGeneration;
+      usesNccl = false;
       switchPhase('building');
     },
+    useNccl: () => void (usesNccl = true),
     phase(nextStep, phase) {
       switchPhase(phase);
       step = nextStep;
@@ -109,6 +116,8 @@ export function flightRecord(nowMs: () => number): FlightRecord {
         .filter(({ endMs }) => endMs === null)
         .flatMap((activity) => pendingWaits(activity).map((wait) => waitMessage(activity, wait, atMs)));
       const idleSeconds = (atMs - Math.max(current.movedMs, ...progressTimes)) / 1000;
+      if (usesNccl && current.phase === 'gradients' && waiting.length === 0)
+        waiting.push({ ...IN_NCCL, seconds: idleSeconds });
       return { generation, step, phase: overrides.at(-1) ?? current.phase, idleSeconds, waiting };
     },
     entries() {

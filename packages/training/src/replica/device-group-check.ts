@@ -15,9 +15,16 @@ const inputOf = (rank: number, index: number): number => (index * (rank + 1) + r
 
 /**
  * Runs collective ops of both streams on known values through NCCL, and returns the name of the first one that is wrong, or null.
- * All ranks of the process group must call this.
+ * All ranks of the process group must call this. On several nodes, NCCL carries only buckets.
+ *
+ * @param isRehearsal - Leaves out the exchange between the nodes, so only an error means anything.
  */
-export async function checkDeviceGroup(engine: Engine, group: Group, layout: DeviceLayout): Promise<string | null> {
+export async function checkDeviceGroup(
+  engine: Engine,
+  group: Group,
+  layout: DeviceLayout,
+  isRehearsal = false,
+): Promise<string | null> {
   const { rank, size } = group;
   const ranks = Array.from({ length: size }, (_, each) => each);
   const sumAt = (index: number): number => ranks.reduce((sum, each) => sum + inputOf(each, index), 0);
@@ -27,6 +34,7 @@ export async function checkDeviceGroup(engine: Engine, group: Group, layout: Dev
     'all-gather': (index) => inputOf(Math.floor(index / LENGTH), index % LENGTH),
     bucket: sumAt,
   };
+  const names = layout.numShares === null ? Object.keys(expected) : ['bucket'];
   using program = engine.compile({
     name: 'device-group-check',
     precision: 'fp32',
@@ -38,17 +46,19 @@ export async function checkDeviceGroup(engine: Engine, group: Group, layout: Dev
     body({ inputs }) {
       const own = inputs['values'] as tf.Tensor;
       return {
-        'all-reduce': allReduce(own),
-        maximum: allReduceMax(own),
-        'all-gather': allGather(own, { counts: ranks.map(() => LENGTH), rank }),
+        ...(layout.numShares === null && {
+          'all-reduce': allReduce(own),
+          maximum: allReduceMax(own),
+          'all-gather': allGather(own, { counts: ranks.map(() => LENGTH), rank }),
+        }),
         bucket: allReduceBucket([own], { name: 'bucket' })[0] as tf.Tensor,
       };
     },
   });
   const values = Float32Array.from({ length: LENGTH }, (_, index) => inputOf(rank, index));
-  const outputs = await program.run({ values }, { collectives: groupCollectives(group, 'fp32') });
-  const results = await Promise.all(Object.keys(expected).map((name) => readAndDispose(outputs[name])));
+  const outputs = await program.run({ values }, isRehearsal ? {} : { collectives: groupCollectives(group, 'fp32') });
+  const results = await Promise.all(names.map((name) => readAndDispose(outputs[name])));
   const isWrong = (name: string, at: number): boolean =>
     results[at]?.some((value, index) => value !== expected[name]?.(index)) !== false;
-  return Object.keys(expected).find(isWrong) ?? null;
+  return names.find(isWrong) ?? null;
 }

@@ -109,7 +109,7 @@ export function gradientStep(
   const sampling = similaritySampling(() => performance.now());
   const reducer = plan.recipe.deterministic ? defaultReducer() : null;
   const collectives =
-    plan.hasCollectives && group !== null ? groupCollectives(group, plan.recipe.collective.wire) : undefined;
+    plan.hasCollectives && group !== null ? groupCollectives(group, plan.recipe.collective.wire, devices) : undefined;
   const context = {
     plan,
     group,

@@ -22,6 +22,7 @@ const SETTINGS = {
   NCCL_RAS_ENABLE: '0',
   NCCL_CUMEM_ENABLE: '0',
   NCCL_CUMEM_HOST_ENABLE: '0',
+  NCCL_NVLS_ENABLE: '0',
   // All connections are made, and can fail, before the first step.
   NCCL_RUNTIME_CONNECT: '0',
 };

@@ -149,11 +149,12 @@ function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): b
   return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);
 }
 
-/** Returns a rank that has not reached a barrier. */
+/** Returns a rank that has not reached a barrier, and prefers one that waits for nobody. */
 function missingFrom(wait: Waiting, waiter: RankStatus, statuses: readonly RankStatus[]): RankStatus | undefined {
-  return statuses.find(
+  const missing = statuses.filter(
     (status) => status !== waiter && !status.whereabouts.waiting.some((other) => isSameCollective(other, wait)),
   );
+  return missing.find(({ whereabouts }) => whereabouts.waiting.length === 0) ?? missing[0];
 }
 
 function deadlock(chain: readonly WaitEdge[], stuck: readonly RankStatus[], statuses: readonly RankStatus[]): Hang {
