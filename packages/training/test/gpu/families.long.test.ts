@@ -39,7 +39,8 @@ async function stepOf(recipe: Recipe, isTiny: boolean) {
 async function expectSameStep(recipe: Recipe, isTiny: boolean, tolerance: number): Promise<void> {
   const expected = await stepOf(applyOverrides(recipe, { xla: false }), isTiny);
   const compiled = await stepOf(applyOverrides(recipe, { xla: true }), isTiny);
-  expect(compiled.numPrograms).toBe(1);
+  // Before a frozen start, the trainer also tries the program of the later steps.
+  expect(compiled.numPrograms).toBe(recipe.freezeBackbone.steps > 0 ? 2 : 1);
   expect(compiled.loss / expected.loss).toBeCloseTo(1, 3);
   console.info(`${recipe.name}: the gradients differ by ${updateError(compiled, expected).toExponential(1)}`);
   expect(updateError(compiled, expected)).toBeLessThan(tolerance);
