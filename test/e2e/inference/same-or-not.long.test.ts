@@ -25,7 +25,7 @@ afterAll(() => place[Symbol.dispose]());
 it('keeps one threshold in the report, the model and the exports', async () => {
   expect(threshold).toMatchObject({ samePairs: 36, differentPairs: 240, crossValidated: true });
   expect(readModelThreshold(at('runs/latest/model.safetensors'))).toEqual(threshold);
-  expect(readFileSync(at('runs/latest/report/index.html'), 'utf8')).toContain(`<td>${threshold.value}</td>`);
+  expect(readFileSync(at('runs/latest/report/index.html'), 'utf8')).toContain(`>${threshold.value}</span></td>`);
   const files = { onnx: '', safetensors: '', tfjs: '/model.json', savedmodel: '/assets.extra/circlet.json' };
   for (const [format, file] of Object.entries(files)) {
     await run(place, ['export', '--model=runs/latest', `--format=${format}`, `--out=out.${format}`]);
