@@ -2,7 +2,7 @@
 // that the list names and nobody has changed is replaced or deleted. Any other file that is in the way moves aside.
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, lstatSync, openSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { lstat, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { isPartial, partialOf } from './atomic-write.ts';
 import { cacheFolder } from './cache-folder.ts';
@@ -211,7 +211,10 @@ function holdsData(path: string): boolean {
 
 /** Lists the files and links below a folder. Unlike Node's recursive `readdir`, it follows no link. */
 async function filesIn(folder: string): Promise<string[]> {
-  if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  const stats = await lstat(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+  });
+  if (stats?.isDirectory() !== true) return [];
   const names: string[] = [];
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     if (!entry.isDirectory()) names.push(entry.name);
