@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import {
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -178,14 +179,17 @@ it('computes every row of a file that has no digests', async () => {
   await expectCurrent('e.npy');
 });
 
-it.each(['e.npy', 'e.npy.json', 'e.npy.items.jsonl', 'e.npy.broken.jsonl'])(
-  'leaves a foreign %s alone',
-  async (name) => {
-    writeFileSync(at(name), '{"mine":1}\n');
-    await expect(embed('e.npy')).rejects.toThrow(workerUsageError(at(name)));
-    expect(readFileSync(at(name), 'utf8')).toBe('{"mine":1}\n');
-  },
-);
+it.each(['e.npy', 'e.npy.json'])('leaves a foreign %s alone', async (name) => {
+  writeFileSync(at(name), '{"mine":1}\n');
+  await expect(embed('e.npy')).rejects.toThrow(workerUsageError(at(name)));
+  expect(readFileSync(at(name), 'utf8')).toBe('{"mine":1}\n');
+});
+
+it.each(['e.npy.items.jsonl', 'e.npy.broken.jsonl'])('moves a foreign %s aside', async (name) => {
+  writeFileSync(at(name), '{"mine":1}\n');
+  await embed('e.npy');
+  expect(globSync(at(`earlier-*/${name}`)).map((path) => readFileSync(path, 'utf8'))).toEqual(['{"mine":1}\n']);
+});
 
 it('neither reuses nor replaces rows that another program has edited', async () => {
   await embed('e.npy');
