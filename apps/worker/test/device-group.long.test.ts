@@ -1,4 +1,5 @@
 // The null GPU's tests run NCCL's stand-in. Here two nodes of two ranks have real ZeroMQ, and a program that fails on demand.
+// It is a long test because it mocks a module, which needs a process of its own.
 import { bindLanes, connectGroup, type Group } from '@circlet/collective';
 import type { Collectives } from '@circlet/tensorflow';
 import { expect, it, vi } from 'vitest';
