@@ -278,6 +278,27 @@ describe('a decoder process', () => {
     expect(before.every(isGone)).toBe(true);
   });
 
+  it('blames no image when the death of another process is noticed later', async () => {
+    await using loader = imageLoader(dataset, { ...options, processes: 2 });
+    // One process takes at most two tasks, so the other answers the third.
+    const loadThree = () => Array.from({ length: 3 }, () => loader.load({ items: wholeItems(), augment: null }));
+    const [first, second] = loader.processIds as [number, number];
+    process.kill(second, 'SIGSTOP');
+    const earlier = loadThree();
+    await Promise.any(earlier);
+    process.kill(second, 'SIGCONT');
+    await Promise.all(earlier);
+    process.kill(first, 'SIGSTOP');
+    const pending = loadThree();
+    await Promise.any(pending);
+    // A stopped process looks like one that has died unnoticed: it is idle, and will never answer.
+    process.kill(second, 'SIGSTOP');
+    process.kill(first, 'SIGKILL');
+    await until(() => !loader.processIds.includes(first), 'the first process has been replaced');
+    process.kill(second, 'SIGKILL');
+    for (const batch of await Promise.all(pending)) expect(batch.images[0]).toBe(valueOf(0));
+  });
+
   it('survives a Ctrl-C or SIGTERM to its process group', async () => {
     await using loader = imageLoader(dataset, options);
     await loader.load({ items: wholeItems(), augment: null });

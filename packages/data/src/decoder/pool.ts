@@ -62,6 +62,8 @@ interface Task {
 
 interface Decoder {
   process: DecoderProcess;
+  /** Tasks with a smaller ID were made before this process started. */
+  readonly firstTaskId: number;
   isReady: boolean;
   readonly inFlight: Map<number, Task>;
   readonly watchdog: Watchdog;
@@ -140,7 +142,8 @@ class Pool implements DecoderPool {
       },
       onDiskFault: (error) => this.#fail(error),
     });
-    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), watchdog, timedOut: false };
+    const firstTaskId = this.#nextTaskId;
+    const decoder: Decoder = { process, firstTaskId, isReady: false, inFlight: new Map(), watchdog, timedOut: false };
     return decoder;
   }
 
@@ -240,6 +243,8 @@ class Pool implements DecoderPool {
 
 /** Returns whether a decoder can take another task. A retried image must run alone. */
 function canAccept(decoder: Decoder, task: Task): boolean {
+  // A process that is older than the crash may have died with it, and the image would get the blame.
+  if (task.isRetry && task.id >= decoder.firstTaskId) return false;
   if (decoder.inFlight.size === 0) return true;
   const isAlone = task.isRetry || [...decoder.inFlight.values()].some((other) => other.isRetry);
   return !isAlone && decoder.inFlight.size < TASKS_IN_FLIGHT;
