@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 // The `circlet` program. It is plain JavaScript, because npm links it before anything is built.
-import '../../../tools/nx-plugin/check-node.js';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isatty } from 'node:tty';
@@ -16,6 +15,7 @@ const installation = existsSync(join(root, 'nx.json')) ? await buildOfClone() : 
 await import(pathToFileURL(join(installation, 'dist/main.js')).href);
 
 async function buildOfClone() {
+  await import('../../../tools/nx-plugin/check-node.js');
   try {
     const { snapshotFor } = await import('../scripts/snapshot.mjs');
     return await snapshotFor(process.argv.slice(2));

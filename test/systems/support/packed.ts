@@ -14,7 +14,7 @@ export async function installPacked(project: string, more: string): Promise<void
   // Other tests read the checkout meanwhile, so the package is laid out elsewhere and is not built again.
   const staged = join(project, '../staged');
   await run(workspace, `node packages/circlet/scripts/stage.mjs "${staged}"`);
-  for (const path of ['packages/circlet/bin', 'packages/circlet/entries', 'tools/nx-plugin/check-node.js']) {
+  for (const path of ['packages/circlet/bin', 'packages/circlet/entries']) {
     cpSync(join(workspace, path), join(staged, path), { recursive: true });
   }
   const manifest = JSON.parse(readFileSync(join(workspace, 'package.json'), 'utf8')) as object;
