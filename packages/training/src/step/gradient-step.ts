@@ -16,7 +16,7 @@ import type { BatchFeed, Prefetcher } from './batch-feed.ts';
 import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, gradientCache, type GradientCache, type Waited } from './gradient-cache.ts';
 import { FORWARD_SECONDS, gradientName, SIMILARITIES, SUMMARY } from './gradient-programs.ts';
-import { groupCollectives } from './group-collectives.ts';
+import { abortIfNcclFailed, groupCollectives } from './group-collectives.ts';
 import { disposeAll, readAndDispose } from './host-arrays.ts';
 import { microBatchTree } from './micro-batch-tree.ts';
 import type { ProgramStore } from './program-store.ts';
@@ -263,8 +263,7 @@ async function readLossAndNorms(
   if (group !== null && group.size !== 1) {
     // The other ranks add zeros. Unlike an all-reduce, a broadcast would let rank 0 apply a step that no peer finished.
     if (group.rank !== 0) values.fill(0, 0, -1);
-    const failure = devices?.failure() ?? null;
-    if (failure !== null) group.abort(failure);
+    abortIfNcclFailed(group, devices);
     flags?.mark();
     await group.allReduce(flags === undefined ? [values] : [values, flags.marks], {
       name: 'gradient norm',

@@ -6,13 +6,11 @@ import type { Collectives, DeviceGroup } from '@circlet/tensorflow';
  * it, and sets `bf16Pairs` if each float32 word of its buffers already holds two bfloat16 values.
  *
  * @param wire - The number format in which float32 gradients are sent.
- * @param devices - After its failure, the node's other ranks wait in NCCL and would never join an op.
  */
 export function groupCollectives(group: Group, wire: 'fp32' | 'bf16', devices?: DeviceGroup | null): Collectives {
   return {
     allReduce: ({ name, lane, bf16Pairs = false, acrossHosts = false, operation }, buffers, signal) => {
-      const failure = devices?.failure() ?? null;
-      if (failure !== null) group.abort(failure);
+      abortIfNcclFailed(group, devices);
       // Only gradient buckets may travel in bfloat16. Statistics and losses keep their precision.
       return group.allReduce(buffers, {
         name,
@@ -29,4 +27,10 @@ export function groupCollectives(group: Group, wire: 'fp32' | 'bf16', devices?: 
     reduceScatter: ({ name, lane, counts }, all, signal) =>
       group.reduceScatter(all, counts ?? [all.length], { name, lane, signal }),
   };
+}
+
+/** Call this before an op on the host. After NCCL's failure, the node's other ranks wait in NCCL and would never join it. */
+export function abortIfNcclFailed(group: Group, devices?: DeviceGroup | null): void {
+  const failure = devices?.failure() ?? null;
+  if (failure !== null) group.abort(failure);
 }
