@@ -19,7 +19,7 @@ export interface SqliteFile {
   write<Result>(work: () => Result): Promise<Result>;
   /** Rewrites the file without its unused space. Other calls wait. */
   vacuum(waitsForLock: boolean): Promise<void>; // On a locked file, it fails after 60 s if it waits, else after 20 ms.
-  /** Writes a consistent copy to a new file, in another thread. */
+  /** Writes a consistent copy to a new file. */
   copyTo(target: string): Promise<void>;
   /** Returns the file's inode, size and change time that the last `read` or `write` saw, without a new `stat`. */
   stamp(): string;
@@ -37,6 +37,8 @@ const SETTINGS = `PRAGMA page_size = 32768; PRAGMA journal_mode = DELETE; PRAGMA
 const BLOCKING_WAIT_MS = 20;
 /** A VACUUM of a smaller file takes less time than starting a thread. */
 const MIN_THREAD_BYTES = 2 ** 22;
+/** A process cannot exit while its thread waits inside SQLite. */
+const THREAD_WAIT_MS = 500;
 const [SQLITE_BUSY, SQLITE_CORRUPT, SQLITE_NOTADB] = [5, 11, 26];
 
 export function openSqliteFile(path: string): SqliteFile {
@@ -90,13 +92,17 @@ export function openSqliteFile(path: string): SqliteFile {
     queueTail = Promise.allSettled([result]).then(() => nextTurn());
     return result;
   }
-  async function repeatWhileLocked<Result>(attempt: () => Result, deadlineMs: number): Promise<Result> {
+  async function repeatWhileLocked<Result>(
+    attempt: () => Result | Promise<Result>,
+    deadlineMs: number,
+    blamed = path,
+  ): Promise<Result> {
     for (;;) {
       try {
-        return attempt();
+        return await attempt();
       } catch (cause) {
         if (cause instanceof IndexError) throw cause;
-        if (primaryCode(cause) !== SQLITE_BUSY) throw storageError(path, cause);
+        if (primaryCode(cause) !== SQLITE_BUSY) throw storageError(blamed, cause);
       }
       await sleep(BLOCKING_WAIT_MS);
       if (performance.now() > deadlineMs) {
@@ -116,9 +122,14 @@ export function openSqliteFile(path: string): SqliteFile {
     }
   }
 
-  async function execInThread(sql: string, waitMs: number): Promise<void> {
+  function vacuum(sql: string, waitMs: number, target = path): Promise<void> {
     const entry = new URL(`vacuum-thread${extname(import.meta.url)}`, import.meta.url);
-    await once(startThread(entry, { workerData: { path, timeout: waitMs, sql: `${SETTINGS}; ${sql}` } }), 'exit');
+    const workerData = { path, timeout: Math.min(waitMs, THREAD_WAIT_MS), sql: `${SETTINGS}; ${sql}` };
+    async function attempt(): Promise<void> {
+      if (statSync(path).size < MIN_THREAD_BYTES) connection().exec(sql);
+      else await once(startThread(entry, { workerData }), 'exit');
+    }
+    return repeatWhileLocked(attempt, performance.now() + waitMs, target);
   }
 
   return {
@@ -146,16 +157,8 @@ export function openSqliteFile(path: string): SqliteFile {
         if (currentStamp?.inode === lastStamp?.inode) lastStamp = currentStamp;
         return result;
       }),
-    vacuum: (waitsForLock) =>
-      enqueue(() => {
-        const waitMs = waitsForLock ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS;
-        if (statSync(path).size >= MIN_THREAD_BYTES) return execInThread('VACUUM', waitMs);
-        return repeatWhileLocked(() => connection().exec('VACUUM'), performance.now() + waitMs);
-      }),
-    copyTo: (target) =>
-      execInThread(`VACUUM INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
-        throw storageError(target, cause);
-      }),
+    vacuum: (waitsForLock) => enqueue(() => vacuum('VACUUM', waitsForLock ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS)),
+    copyTo: (target) => vacuum(`VACUUM INTO ${quoted(target)}`, LOCK_TIMEOUT_MS, target),
     stamp: () => lastStamp?.text ?? '',
     close() {
       isClosed = true;

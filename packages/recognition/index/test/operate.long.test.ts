@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -84,6 +85,28 @@ it('calibrates and screens a large index in a thread, beside a writer, and passe
   await other.addAll(views(64, range(0, 170), 3));
   copyFileSync(join(second, 'index.sqlite'), join(first, 'index.sqlite'));
   await expect(index.suspects()).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
+});
+
+it.each([
+  ['goes on when the lock is released', "await setTimeout(1500); lock.close(); await backup; console.log('done')"],
+  ['lets the process exit', "await setTimeout(1500); console.log('done'); process.exit()"],
+])('a large backup that waits for a lock %s', async (_name, ending) => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(join(folder.path, 'index'), { model: vectorModel(4096) });
+  await index.addAll(views(4096, range(0, 300), 1));
+  const program = `
+    import { DatabaseSync } from 'node:sqlite';
+    import { setTimeout } from 'node:timers/promises';
+    import { openIndex } from '${import.meta.resolve('../dist/index.js')}';
+    const [index, lock] = [await openIndex('index'), new DatabaseSync('index/index.sqlite', { timeout: 50_000 })];
+    const backup = index.backup('copy');
+    await new Promise((resolve) => process.once('worker', resolve));
+    lock.exec('BEGIN EXCLUSIVE');
+    ${ending}`;
+  // The backup itself gives up after 60 s.
+  const within = { cwd: folder.path, input: program, encoding: 'utf8', timeout: 50_000 } as const;
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module'], within);
+  expect([status, stdout], stderr).toEqual([0, 'done\n']);
 });
 
 it('makes consistent backups under writes, and overwrites none', async () => {
