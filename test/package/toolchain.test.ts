@@ -1,11 +1,13 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { programPath } from '@circlet/common';
+import { openMemoryFile } from '@circlet/common/internal';
 import { describe, expect, it, vi } from 'vitest';
 import { evaluate } from '../../packages/circlet/src/evaluate.ts';
 import { loadModel } from '../../packages/circlet/src/load-model.ts';
 import { train } from '../../packages/circlet/src/train.ts';
 import { forkGroup } from '../../packages/collective/src/fork-group.ts';
+import { imageLoader } from '../../packages/data/src/index.ts';
 
 const posingAs = (versions: object): string =>
   `--import=data:text/javascript,Object.defineProperty(process,"versions",{value:{...process.versions,...${JSON.stringify(versions)}}})`;
@@ -27,6 +29,17 @@ describe.each([
       message: expect.stringMatching(message) as string,
     });
   });
+});
+
+it('the image loader tells an old Node that it needs Node 26', () => {
+  using _versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node: '24.0.0' });
+  const shape = { height: 1, width: 1, channels: 1 } as const;
+  expect(() => imageLoader({} as never, { shape, seed: 0 })).toThrow(/needs Node 26/);
+});
+
+it('gives Deno no file in memory, which its decoders could not use', () => {
+  using _versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, deno: '2.9.0' });
+  expect(openMemoryFile('pixels')).toBeNull();
 });
 
 it.each([

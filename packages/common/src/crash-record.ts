@@ -131,6 +131,7 @@ const MFD_CLOEXEC = 1;
 
 /** Works like {@link openNameless} for much data. On Linux it takes no room in /dev/shm, of which a container has 64 MB. */
 export function openMemoryFile(label: string): number | null {
+  if ('deno' in process.versions) return null; // Deno cannot share such a file with a child.
   const create = HAS_PROC ? cLibrary().func('int memfd_create(const char *name, unsigned int flags)') : undefined;
   const file = (create?.(label, MFD_CLOEXEC) as number | undefined) ?? -1;
   return file >= 0 ? file : openNameless();

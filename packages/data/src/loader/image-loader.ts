@@ -1,5 +1,5 @@
 import { closeSync } from 'node:fs';
-import { openMemoryFile } from '@circlet/common/internal';
+import { assertNodeVersion, openMemoryFile } from '@circlet/common/internal';
 import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
 import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
@@ -114,6 +114,7 @@ export function imageLoader(
   options: LoaderOptions,
   dependencies: LoaderDependencies = {},
 ): ImageLoader {
+  assertNodeVersion('The image loader');
   warnOfUnknown('imageLoader', options, LOADER_OPTIONS);
   const { shape, seed, resize = {}, augment = {}, processes = 1, threads = 4, prefetch = 4, maxBroken = 100 } = options;
   const { decodeTimeoutMs = Math.max(60_000, 500 * retrySeconds(/* byDefault */ 0)) } = options;
