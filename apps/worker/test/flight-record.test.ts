@@ -64,6 +64,20 @@ describe('the flight record', () => {
     expect(flight.whereabouts()).toMatchObject({ phase: 'evaluation', idleSeconds: 1 });
   });
 
+  it('reports a wait in NCCL, but not while the step compiles, or in a later generation', () => {
+    const flight = flightRecord(() => 0);
+    const waits = () => flight.whereabouts().waiting.map(({ name }) => name);
+    flight.useNccl();
+    flight.phase(7, 'gradients');
+    const compiling = flight.overridePhase('compiling');
+    expect(waits()).toEqual([]);
+    compiling[Symbol.dispose]();
+    expect(waits()).toEqual(['NCCL']);
+    flight.begin(2);
+    flight.phase(7, 'gradients');
+    expect(waits()).toEqual([]);
+  });
+
   it('reports no waits of a previous generation', () => {
     const flight = flightRecord(() => 4_000);
     flight.begin(1);

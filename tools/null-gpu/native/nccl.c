@@ -41,6 +41,7 @@ static const char *path_of(int number, int rank) {
 }
 
 static Status queue(Op op) {
+  if (op.length > (size_t)integer_setting("NULL_GPU_NCCL_MAX_LENGTH", INT_MAX) && group.rank == 1) return SYSTEM_ERROR;
   if (group.num_ops == MAX_OPS) fail("more than %d of NCCL's ops are in progress", MAX_OPS);
   if (op.sender != EVERY_RANK && op.sender != group.rank) op.count = 0;
   log_event("collective", current_gpu(), "\"name\":\"%s\",\"bytes\":%zu", op.name, bytes_of(&op, op.length));

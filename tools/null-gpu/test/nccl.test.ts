@@ -69,8 +69,19 @@ it('says so and uses the host if NCCL fails its test on known values', async () 
   for (const { events } of logs) expect(namesOf(events).at(-1)).toBe('abort');
 });
 
+it('uses the host after NCCL has failed twice in one step', async () => {
+  // The test on known values has shorter buffers than a step's gradients.
+  const { stdout } = await launch([], { env: { NULL_GPU_NCCL_MAX_LENGTH: '16800' } });
+  expect(stdout.match(/GPUs exchange directly|because worker 1 failed twice in one step \(NCCL.* error 2\)/g)).toEqual([
+    'GPUs exchange directly',
+    'GPUs exchange directly',
+    'because worker 1 failed twice in one step (NCCL has returned the error 2)',
+  ]);
+});
+
 it.each([
   { flags: [], capability: '9.0', numWorkers: 1 },
+  { flags: ['--set=collective.nccl=true'], capability: '9.0', numWorkers: 1 },
   { flags: ['--workers=2'], capability: '9.0', numWorkers: 2 },
   { flags: ['--min-workers=2'], capability: '9.0', numWorkers: 2 },
   { flags: ['--set=model.batchNorm=per-shard'], capability: '9.0', numWorkers: 2 },

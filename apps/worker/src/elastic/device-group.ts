@@ -10,8 +10,12 @@ import type { FlightRecord } from '../telemetry/flight-record.ts';
 
 /** Connecting eight GPUs and testing them takes some seconds. */
 const TIMEOUT_MS = 60_000;
+const NO_ANSWER = `no answer in ${TIMEOUT_MS / 1000} s`;
 
 let nccl: Nccl | undefined;
+/** A worker remembers why it could not use NCCL, because finding that out again may take a minute. */
+let knownProblem: string | null = null;
+let failedAttempt: string | undefined;
 
 export interface DeviceGroupOptions {
   readonly engine: Engine;
@@ -19,6 +23,8 @@ export interface DeviceGroupOptions {
   readonly flight: FlightRecord;
   /** Whether this rank trains on a GPU with XLA. */
   readonly isAble: boolean;
+  /** Names the step and the workers. NCCL is given up if it fails twice while they stay the same. */
+  readonly attempt: string;
   /** The generation's end aborts this signal, and with it the device group. */
   readonly signal: AbortSignal;
   /** Only rank 0 calls this, with the path that the generation takes. */
@@ -49,8 +55,11 @@ export async function formDeviceGroup(options: DeviceGroupOptions): Promise<Devi
 }
 
 async function joinAndCheck(options: DeviceGroupOptions): Promise<DeviceGroup> {
-  const { engine, group, isAble, signal } = options;
-  await agreeOnProblem(options, isAble ? null : 'has no GPU, or trains without XLA');
+  const { engine, group, isAble, attempt, signal } = options;
+  const error = nccl?.takeError() ?? null;
+  if (error !== null && attempt === failedAttempt) knownProblem ??= `failed twice in one step (${error})`;
+  if (error !== null) failedAttempt = attempt;
+  await agreeOnProblem(options, isAble ? knownProblem : 'has no GPU, or trains without XLA');
   const { hosts } = group.plan;
   const node = hosts.findIndex((ranks) => ranks.includes(group.rank));
   const local = hosts[node] as readonly number[];
@@ -67,7 +76,7 @@ async function joinAndCheck(options: DeviceGroupOptions): Promise<DeviceGroup> {
   const id = ids.slice(node * NCCL_ID_BYTES, (node + 1) * NCCL_ID_BYTES);
 
   const deadline = new AbortController();
-  using timer = setTimeout(() => deadline.abort(new Error(`no answer in ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+  using timer = setTimeout(() => deadline.abort(new Error(NO_ANSWER)), TIMEOUT_MS);
   const ended = AbortSignal.any([signal, windowsOf(group).signal, deadline.signal]);
   await using joined = new AsyncDisposableStack();
   const joining = library.join(id, place, layout, ended).then((devices) => joined.use(devices));
@@ -96,11 +105,13 @@ async function onAllRanks<T>(options: DeviceGroupOptions, failure: string, task:
   return await task;
 }
 
-/** @throws Unusable with the problem of the lowest rank that has one */
+/** @throws Unusable with the problem of the lowest rank that has one. A rank that has only waited comes last. */
 async function agreeOnProblem({ group, signal }: DeviceGroupOptions, own: string | null): Promise<void> {
   const counts = Array.from({ length: group.size }, () => 1);
-  const flags = await group.allGather(Int32Array.of(Number(own !== null)), counts, { name: 'NCCL', signal });
-  const rank = flags.indexOf(1);
+  const blame = own === null ? 0 : own.includes(NO_ANSWER) ? 1 : 2;
+  const blames = await group.allGather(Int32Array.of(blame), counts, { name: 'NCCL', signal });
+  const rank = blames.indexOf(Math.max(1, ...blames));
+  if (rank === group.rank) knownProblem = own;
   if (rank >= 0)
     throw new Unusable(`worker ${rank} ${await broadcastJson(group, rank, own, "NCCL's problem", signal)}`);
 }

@@ -77,7 +77,9 @@ export function generationWork(
       if (willTrain(prepare)) await self.allReduceTest.run(group, signal);
       if (willTrain(prepare) && recipe.collective.nccl === true) {
         const isAble = wantsNccl(recipe, worker.engine) && welcome.withoutXla !== true;
-        devices = await formDeviceGroup({ engine: worker.engine, group, flight, isAble, signal, log: self.log });
+        const attempt = [self.trainer.step, ...prepare.members.map(({ host, pid }) => `${host} ${pid}`)].join();
+        const { engine } = worker;
+        devices = await formDeviceGroup({ engine, group, flight, isAble, attempt, signal, log: self.log });
       }
       const options = { group, checked: prepare.data, signal, onShare, warn };
       const check = willTrain(prepare) ? await data.hashContent(options) : null;

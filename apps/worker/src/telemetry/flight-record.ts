@@ -116,9 +116,9 @@ export function flightRecord(nowMs: () => number): FlightRecord {
         .filter(({ endMs }) => endMs === null)
         .flatMap((activity) => pendingWaits(activity).map((wait) => waitMessage(activity, wait, atMs)));
       const idleSeconds = (atMs - Math.max(current.movedMs, ...progressTimes)) / 1000;
-      if (usesNccl && current.phase === 'gradients' && waiting.length === 0)
-        waiting.push({ ...IN_NCCL, seconds: idleSeconds });
-      return { generation, step, phase: overrides.at(-1) ?? current.phase, idleSeconds, waiting };
+      const phase = overrides.at(-1) ?? current.phase;
+      if (usesNccl && phase === 'gradients' && waiting.length === 0) waiting.push({ ...IN_NCCL, seconds: idleSeconds });
+      return { generation, step, phase, idleSeconds, waiting };
     },
     entries() {
       const atMs = nowMs();

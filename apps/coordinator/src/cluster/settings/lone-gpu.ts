@@ -9,13 +9,14 @@ const MAX_PIXELS = 256 * 112 * 112;
  *
  * @param gpus - The list is empty if they are another host's, which are assumed to be recent.
  */
-export function whyOneGpuIsFaster({ model, batch, collective }: Recipe, gpus: readonly Gpu[]): string | null {
+export function whyOneGpuIsFaster(recipe: Recipe, gpus: readonly Gpu[]): string | null {
+  const { model, batch, collective, xla = !recipe.deterministic } = recipe;
   // GPUs without bf16 are so slow that several still pay.
   if (gpus.length > 0 && !hasNativeBf16(gpus)) return null;
   const [height, width] = model.inputShape;
   const isSmall = batch.global * height * width <= MAX_PIXELS;
   const synchronises = model.batchNorm === 'synchronised' && model.backbone !== 'vit';
-  return synchronises && isSmall && collective.nccl !== true
+  return synchronises && isSmall && !(collective.nccl === true && xla)
     ? `SyncBatchNorm exchanges statistics through the host twice in each layer, which takes longer than one GPU needs for the whole batch of ${batch.global}`
     : null;
 }

@@ -63,6 +63,7 @@ export class FunctionRunner {
   readonly #cancellationQueue: HostQueue | null;
   /** This resolves when TensorFlow has returned from all calls so far. It is null when there is none. */
   #pendingCalls: Promise<void> | null = null;
+  #hasRun = false;
 
   constructor(runtime: Runtime, definition: ProgramDefinition, traced: TracedProgram, functionName: string) {
     this.#runtime = runtime;
@@ -114,7 +115,8 @@ export class FunctionRunner {
     })();
     this.#setPending(mayOverlap ? Promise.allSettled([previous, execution]) : execution);
     if (this.#usesNccl) {
-      runsOnDevice.add(execution);
+      runsOnDevice.set(execution, { isFirst: !this.#hasRun });
+      void execution.then(() => (this.#hasRun = true), noop);
       void execution.catch(noop).then(() => runsOnDevice.delete(execution));
     }
     return unlessAborted(execution, stop.signal);

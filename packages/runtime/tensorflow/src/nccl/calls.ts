@@ -20,8 +20,8 @@ export interface NcclCall {
   readonly bf16Pairs?: boolean | undefined;
 }
 
-/** The runs of graphs with such calls from which TensorFlow has not returned yet. */
-export const runsOnDevice: Set<Promise<unknown>> = new Set();
+/** The runs of graphs with such calls from which TensorFlow has not returned yet. A graph's first run compiles it. */
+export const runsOnDevice: Map<Promise<unknown>, { readonly isFirst: boolean }> = new Map();
 
 export type ThreadRequest =
   | { readonly kind: 'target' | 'newId' | 'leave' }

@@ -70,7 +70,13 @@ export class Nccl {
   async prepare(): Promise<void> {
     if (!this.#hasTarget) registerTarget((await this.#ask({ kind: 'target' })) as bigint);
     this.#hasTarget = true;
-    await Promise.allSettled(runsOnDevice);
+    using _deadline = runsOnDevice.values().some(({ isFirst }) => isFirst) ? null : endProcessIfStuck();
+    await Promise.allSettled(runsOnDevice.keys());
+  }
+
+  /** Returns the error that has ended the last group, and forgets it. An abort is no error. */
+  takeError(): string | null {
+    return describeError(Atomics.exchange(this.#flags, FAILURE, 0));
   }
 
   /** A node's first rank calls this, and sends the result to the others. It is a secret. */
@@ -101,18 +107,13 @@ export class Nccl {
   }
 
   #failure(): string | null {
-    const code = Atomics.load(this.#flags, FAILURE);
-    if (code !== 0) return code > 0 ? `NCCL has returned the error ${code}` : `CUDA has returned the error ${-code}`;
-    return Atomics.load(this.#flags, ABORTED) === 0 ? null : "NCCL's group was aborted";
+    const abort = Atomics.load(this.#flags, ABORTED) === 0 ? null : "NCCL's group was aborted";
+    return describeError(Atomics.load(this.#flags, FAILURE)) ?? abort;
   }
 
   async #leave(): Promise<void> {
     Atomics.store(this.#flags, ABORTED, 1);
-    using _deadline = setTimeout(() => {
-      process.stderr.write(`NCCL has not aborted its ops within ${ABORT_TIMEOUT_MS / 1000} s, so this worker ends.\n`);
-      // An exit would wait for the thread.
-      process.kill(process.pid, 'SIGKILL');
-    }, ABORT_TIMEOUT_MS);
+    using _deadline = endProcessIfStuck();
     await this.#ask({ kind: 'leave' }).catch(() => undefined);
   }
 
@@ -124,6 +125,20 @@ export class Nccl {
     this.#thread.ref();
     return await reply.promise.finally(() => this.#replies.length > 0 || this.#thread.unref());
   }
+}
+
+function describeError(code: number): string | null {
+  return code === 0 ? null : `${code > 0 ? 'NCCL' : 'CUDA'} has returned the error ${Math.abs(code)}`;
+}
+
+function endProcessIfStuck(): Disposable {
+  return setTimeout(() => {
+    process.stderr.write(
+      `The GPU has not ended an aborted step in ${ABORT_TIMEOUT_MS / 1000} s, so this worker ends.\n`,
+    );
+    // An exit would wait for the thread.
+    process.kill(process.pid, 'SIGKILL');
+  }, ABORT_TIMEOUT_MS);
 }
 
 /** Calls `xla::CustomCallTargetRegistry::Global()->Register(name, target, "CUDA")`, for which the C API has no function. */
