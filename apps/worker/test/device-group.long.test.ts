@@ -5,6 +5,7 @@ import { bindLanes, connectGroup, type Group } from '@circlet/collective';
 import type { Collectives } from '@circlet/tensorflow';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { groupCollectives } from '../../../packages/training/src/step/group-collectives.ts';
+import '../src/elastic/device-group.ts'; // Its slow imports then count towards no test's time.
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 vi.mock('@circlet/tensorflow', async (original) => ({

@@ -1,7 +1,9 @@
 import { locateTensorflow, Nccl } from '@circlet/tensorflow';
 import { expect, it, vi } from 'vitest';
+import { runsOnDevice } from '../../../packages/runtime/tensorflow/src/nccl/calls.ts';
 import { copies, type LogEvent, type ProcessLog, type RunOptions } from '../src/index.ts';
 import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
+import { gpuEngine } from './support/this-process.ts';
 
 const LAUNCH = ['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--epochs=99', '--log-format=json'];
 const NCCL = ['--set=collective.nccl=true', '--set=model.width=0.0625'];
@@ -71,7 +73,7 @@ it('says so and uses the host if NCCL fails its test on known values', async () 
 
 it('uses the host after NCCL has failed twice in one step', async () => {
   // The test on known values has shorter buffers than a step's gradients.
-  const { stdout } = await launch([], { env: { NULL_GPU_NCCL_MAX_LENGTH: '16800' } });
+  const { stdout } = await launch(['--set=model.width=0.125'], { env: { NULL_GPU_NCCL_MAX_LENGTH: '16800' } });
   expect(stdout.match(/GPUs exchange directly|because worker 1 failed twice in one step \(NCCL.* error 2\)/g)).toEqual([
     'GPUs exchange directly',
     'GPUs exchange directly',
@@ -109,4 +111,23 @@ it("keeps NCCL on the loopback and behind random numbers, whatever the user's va
   expect(process.env['NCCL_SOCKET_IFNAME']).toBe('=lo');
   expect(process.env['NCCL_SOCKET_MAGIC']).toMatch(/^0x[\da-f]{16}$/);
   expect(process.env).not.toHaveProperty('NCCL_COMM_ID');
+});
+
+it('ends a worker whose aborted step is stuck, unless that step still compiles', async () => {
+  gpuEngine();
+  const nccl = new Nccl(locateTensorflow().directory);
+  await nccl.prepare();
+  async function killsAfterDeadline(isFirst: boolean): Promise<unknown[]> {
+    using kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+    using timers = vi.spyOn(globalThis, 'setTimeout');
+    const step = Promise.withResolvers<undefined>();
+    runsOnDevice.set(step.promise, { isFirst });
+    const preparing = nccl.prepare();
+    for (const [expire] of timers.mock.calls) expire();
+    runsOnDevice.clear();
+    step.resolve(undefined);
+    await preparing;
+    return [...kill.mock.calls];
+  }
+  expect([await killsAfterDeadline(true), await killsAfterDeadline(false)]).toEqual([[], [[process.pid, 'SIGKILL']]]);
 });
