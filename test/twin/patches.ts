@@ -6,12 +6,11 @@ export interface Patch {
   readonly to: string;
 }
 
-/** A Buffer's `slice` is a view, so with these patches augmentation changes the cached images, more in every epoch. */
+/** With this patch, augmentation changes the cached images, more in every epoch. */
 export const AUGMENTATION_BUG: readonly Patch[] = [
-  { from: 'values === void 0 ? null : new Uint8Array(values)', to: 'values?.slice() ?? null' },
   {
-    from: 'images.set(cacheKey(location), new Uint8Array(values))',
-    to: 'images.set(cacheKey(location), values.slice())',
+    from: 'pixels.set(values, jobIndex * imageBytes);',
+    to: 'slot?.set(values); pixels.set(values, jobIndex * imageBytes);',
   },
 ];
 
