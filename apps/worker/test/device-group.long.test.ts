@@ -5,7 +5,7 @@ import { bindLanes, connectGroup, type Group } from '@circlet/collective';
 import type { Collectives } from '@circlet/tensorflow';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { groupCollectives } from '../../../packages/training/src/step/group-collectives.ts';
-import '../src/elastic/device-group.ts'; // Its slow imports then count towards no test's time.
+import type * as deviceGroup from '../src/elastic/device-group.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 
 vi.mock('@circlet/tensorflow', async (original) => ({
@@ -20,12 +20,11 @@ vi.mock('@circlet/tensorflow', async (original) => ({
 }));
 
 /** Each rank has its own copy of the module, as in a process of its own. */
-let workers: (typeof import('../src/elastic/device-group.ts'))[];
+let workers: (typeof deviceGroup)[];
 beforeEach(async () => {
+  const copies = [0, 1, 2, 3].map(() => `../src/elastic/device-group.ts?${randomUUID()}`);
   workers = [];
-  const copy = randomUUID();
-  for (const rank of [0, 1, 2, 3])
-    workers.push(await import(/* @vite-ignore */ `../src/elastic/device-group.ts?${copy}-${rank}`));
+  for (const copy of copies) workers.push((await import(/* @vite-ignore */ copy)) as typeof deviceGroup);
 });
 
 const BUCKET = { name: 'bucket', lane: 'bulk', acrossHosts: true } as never;
