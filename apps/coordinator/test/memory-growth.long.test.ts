@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { writesDone } from '@circlet/common/internal';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { expect, it } from 'vitest';
@@ -119,6 +120,7 @@ it(`uses no more memory after ${NUM_STEPS.toLocaleString('en')} steps than after
       }
       live.feed.flush();
       await history.save();
+      await writesDone(root);
       collectGarbage();
       return process.memoryUsage().heapUsed;
     };
