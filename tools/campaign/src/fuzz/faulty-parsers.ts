@@ -39,7 +39,7 @@ function faulty(name: string, act: () => void): FuzzedParser {
   return {
     name,
     reads: 'nothing',
-    sources: ['/dist/fuzz/faulty-parsers.js'],
+    sources: [import.meta.url],
     inputs: 12,
     limits: SMALL,
     open(place): OpenParser {

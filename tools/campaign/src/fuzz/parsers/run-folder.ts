@@ -25,7 +25,8 @@ export const runFolderParser: FuzzedParser = {
     '/apps/coordinator/dist/cluster/output/event-text.js',
   ],
   inputs: 5_000,
-  limits: { ...SMALL, processBytes: 192 * 2 ** 20 },
+  // The report's files are hashed through a buffer of 1 MiB.
+  limits: { ...SMALL, arrayBytes: 2 ** 20, processBytes: 192 * 2 ** 20 },
   open(place) {
     const folder = join(place, 'run');
     const names = Object.keys(FILES);
